@@ -42,7 +42,7 @@ def main(words: Sequence[str] | None = None) -> int:
             gc.freeze()  # Python would search all objects for garbage before it exits.
 
 
-def run(world: "World", words: list[str]) -> int:
+def run(world: World, words: list[str]) -> int:
     """Run one command line in *world*."""
     from dns_node.cli.subcommands import COMMANDS, run_subcommand
     from dns_node.diagnostics.printable import flush_output, say, tolerate_encoding

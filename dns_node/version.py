@@ -45,7 +45,7 @@ def read_commit(package: Path) -> Commit | None:
         # With --git-dir, git also reads a clone that belongs to another user, as a service's does.
         command = ["git", f"--git-dir={repository}", "log", "-1", "--no-show-signature"]
         ran = subprocess.run([*command, "--format=%H %ct %s"], capture_output=True, timeout=10)
-    except (OSError, subprocess.TimeoutExpired):
+    except OSError, subprocess.TimeoutExpired:
         return None
     return parse_commit(ran.stdout.decode(errors="replace"))
 

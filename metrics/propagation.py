@@ -31,10 +31,10 @@ class Control(Protocol):
     def send(self, line: str) -> None:
         """Send one verb."""
 
-    def receive(self) -> "tuple[int, str] | None":
+    def receive(self) -> tuple[int, str] | None:
         """Read what is there; the reply's (status, text) once it is whole."""
 
-    def run(self, line: str) -> "tuple[int, str]":
+    def run(self, line: str) -> tuple[int, str]:
         """Send one verb and wait for its reply; that of an earlier one is awaited before."""
 
 

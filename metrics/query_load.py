@@ -94,7 +94,7 @@ class _Lane:
         while True:
             try:
                 size = self.socket.recv_into(buffer)
-            except (BlockingIOError, ConnectionRefusedError):
+            except BlockingIOError, ConnectionRefusedError:
                 return
             sent_s = self.in_flight.pop(_ID.unpack_from(buffer)[0], None) if size > 1 else None
             if sent_s is None:

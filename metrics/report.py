@@ -60,8 +60,10 @@ def table(rows: list[list[str]]) -> str:
         fields.append(f">{width}" if is_number else f"<{width}")
     lines = []
     for row in rows:
-        folded = zip_longest(*map(textwrap.wrap, row, widths), fillvalue="")
-        lines.extend("  ".join(map(format, parts, fields)).rstrip() for parts in folded)
+        folded = zip_longest(*map(textwrap.wrap, row, widths, strict=False), fillvalue="")
+        lines.extend(
+            "  ".join(map(format, parts, fields, strict=False)).rstrip() for parts in folded
+        )
     return "\n".join(lines)
 
 

@@ -5,7 +5,6 @@ import argparse
 import shlex
 import sys
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from dns_node.config.launch import prepare
 from dns_node.config.node_options import member_arguments
@@ -20,9 +19,11 @@ from dns_node.interfaces.console.node_selection import (
     with_running_node,
 )
 from dns_node.system.world import World
-
-if TYPE_CHECKING:
-    from dns_node.features.backups.restore import FirstNode
+lazy from dns_node.cli import key_command as keys
+lazy from dns_node.cli.key_command import local_keys, read_exported
+lazy from dns_node.features.backups import backup, restore
+lazy from dns_node.features.backups.restore import FirstNode
+lazy from dns_node.store.backup_file import read_tail
 
 EXIT_NOT_CONFIRMED = 1
 """The exit status when ``recover`` ran without ``--yes`` and so did nothing."""
@@ -44,8 +45,6 @@ def backup_command(words: list[str], world: World) -> int:
     )  # fmt: skip
     _add_key(parser)
     options = parser.parse_args(words)
-    from dns_node.features.backups import backup
-
     match options.file:
         case ["verify", file]:
             known = _named_keys(options)
@@ -92,8 +91,6 @@ def restore_command(words: list[str], world: World) -> int:
         what = "choose --key FILE (from `dns-node key export`) to verify it and restore everything,"
         hint = "or --unverified to restore only zones and the key-value store."
         raise InputError([Problem("restore", what, hint)])
-    from dns_node.features.backups import restore
-
     first_node, keys = _first_node(options), _named_keys(options)
     lines = restore.restore(
         options.file, first_node, options.as_of, keys, world=world,
@@ -121,8 +118,6 @@ def key_command(words: list[str], world: World) -> int:
     add_node_options(parser)
     _add_passphrase(parser)
     options = parser.parse_args(words)
-    from dns_node.cli import key_command as keys
-
     launch = prepare(member_arguments(with_running_node(options)))
     node, passed = launch.node, (options.file, options.passphrase_file, launch.settings.user)
     if options.action == "import":
@@ -148,16 +143,12 @@ def recover_command(words: list[str], world: World) -> int:
     parser.add_argument("--yes", action="store_true", help="start the new cluster")
     _add_serial_gap(parser)
     options = parser.parse_args(words)
-    from dns_node.features.backups import restore
-
     lines, is_done = restore.recover(_first_node(options), options.yes, world=world)
     say_report("\n".join(lines))
     return 0 if is_done else EXIT_NOT_CONFIRMED
 
 
-def _first_node(options: argparse.Namespace) -> "FirstNode":
-    from dns_node.features.backups.restore import FirstNode
-
+def _first_node(options: argparse.Namespace) -> FirstNode:
     launch = prepare(member_arguments(options))
     node = launch.node
     if node.role == "edge":
@@ -187,8 +178,6 @@ def _add_passphrase(parser: argparse.ArgumentParser) -> None:
 def _named_keys(options: argparse.Namespace) -> dict[str, bytes] | None:
     """Return the keys in the exported key file given with ``--key``, or None without that option.
     Raises InputError if the file can't be read or decrypted."""
-    from dns_node.cli.key_command import read_exported
-
     if options.key is None:
         return None
     return read_exported(options.key, options.passphrase_file)
@@ -198,9 +187,6 @@ def _node_keys(options: argparse.Namespace, file: str) -> dict[str, bytes] | Non
     """Return the keys of the node that is to authenticate the backup *file*, if there is one. A
     node that the user has not named may belong to another cluster, so it must have the right key.
     """
-    from dns_node.cli.key_command import local_keys
-    from dns_node.store.backup_file import read_tail
-
     try:
         keys = local_keys(select_data_dir(options))
         is_named = with_running_node(options) is options

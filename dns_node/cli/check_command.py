@@ -24,6 +24,9 @@ from dns_node.features.configuration.overridden_edits import find_overridden_edi
 from dns_node.system.privileges import acting_as, service_user
 from dns_node.system.world import World
 from dns_node.transports.certificate import certificate_warnings
+lazy from dns_node.cli.zone_file_check import check_listed, check_paths
+lazy from dns_node.cluster.members.identity import has_joined
+lazy from dns_node.features.settings.validation import find_ineffective_rules
 
 
 def check_command(words: list[str], world: World) -> int:
@@ -42,8 +45,6 @@ def check_command(words: list[str], world: World) -> int:
     if options.config is not None:
         _check_configuration(options)
     if options.paths:
-        from dns_node.cli.zone_file_check import check_paths  # slow to import
-
         zones, warnings = check_paths(options.paths)
         for line in (*map(warning_line, warnings), _verdict(len(warnings), counted(zones, "zone"))):
             say_report(line)
@@ -62,12 +63,8 @@ def _check_configuration(options: Namespace) -> None:
     settings = in_force(settings, {})
     problems += find_ineffective(settings, {})
     if settings.transfers.rules or settings.openid.groups:
-        from dns_node.features.settings.validation import find_ineffective_rules  # slow to import
-
         problems += find_ineffective_rules(settings)
     if listed := {settings.node(name).zone_files for name in data_dirs} - {()}:
-        from dns_node.cli.zone_file_check import check_listed  # slow to import
-
         is_here = any(map(os.path.isdir, data_dirs.values()))
         problems += check_listed(sorted(listed, key=repr), settings, is_here=is_here)
     warnings = [*settings.advice, *map(str, problems), *certificate_warnings(settings)]
@@ -113,8 +110,6 @@ def _prepare_member(arguments: Arguments) -> Launch:
     try:
         return prepare(arguments)
     except InputError:
-        from dns_node.cluster.members.identity import has_joined
-
         with suppress(InputError, OSError):
             launch = prepare(replace(arguments, join=""))
             if has_joined(Path(launch.node.data_dir)):

@@ -7,7 +7,7 @@ import signal
 import sys
 import threading
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from dns_node.config.option_parser import add_node_options, new_parser
 from dns_node.diagnostics.printable import say
@@ -24,9 +24,13 @@ from dns_node.interfaces.console.node_selection import (
 )
 from dns_node.system.running_nodes import running_nodes
 from dns_node.system.world import World
-
-if TYPE_CHECKING:
-    from dns_node.interfaces.console.remote_node import RemoteNode
+lazy from dns_node.cli.verb_overview import OVERVIEW
+lazy from dns_node.diagnostics.errors import InputError
+lazy from dns_node.interfaces.console.help import COLUMNS
+lazy from dns_node.interfaces.console.plain_reader import terminal_columns
+lazy from dns_node.interfaces.console.remote_node import RemoteNode
+lazy from dns_node.interfaces.console.verb_table import verb_table
+lazy from dns_node.processes.node.features import FEATURES
 
 URL_VARIABLE: Final = "DNS_NODE_URL"
 _REMOTE_OPTIONS: Final = ("--url", "--token-file", "--ca-file")
@@ -74,7 +78,7 @@ def run(arguments: list[str], world: World) -> int:
 
 def _select_node(
     parser: argparse.ArgumentParser, options: argparse.Namespace, command: CommandLine
-) -> "str | RemoteNode":
+) -> str | RemoteNode:
     """Return the node at a URL, or a local node's data directory. Options win over variables."""
     is_local = any(word.startswith(("-n", "--node", "-c", "--config", "--data-dir"))
                    for word in command.own)  # fmt: skip
@@ -82,8 +86,6 @@ def _select_node(
         parser.error("--url selects the node, so leave out -n, -c and --data-dir")
     url = options.url if is_local or options.url is not None else os.environ.get(URL_VARIABLE)
     if url or options.url is not None:
-        from dns_node.interfaces.console.remote_node import RemoteNode
-
         return RemoteNode(url or "", options.token_file, options.ca_file)
     if (options.token_file, options.ca_file) != (None, None):
         parser.error(f"--token-file and --ca-file need --url or {URL_VARIABLE}")
@@ -169,7 +171,7 @@ def _find_mistake(command: CommandLine) -> str | None:
     return None
 
 
-def _run_on(world: World, node: "str | RemoteNode", command: CommandLine, output: str) -> int:
+def _run_on(world: World, node: str | RemoteNode, command: CommandLine, output: str) -> int:
     ending = signal.SIGINT
 
     def interrupt(number: int, _: object) -> None:
@@ -233,18 +235,10 @@ def _parser() -> argparse.ArgumentParser:
 
 
 def _print_help(words: Sequence[str]) -> int:
-    from dns_node.cli.verb_overview import OVERVIEW
-    from dns_node.interfaces.console.plain_reader import terminal_columns
-
     topic = [word for word in " ".join(words).replace(":", " ").split() if word[0] != "-"]
     if not topic and max(map(len, OVERVIEW.split("\n"))) <= terminal_columns():
         say(OVERVIEW)
         return DONE
-    from dns_node.diagnostics.errors import InputError
-    from dns_node.interfaces.console.help import COLUMNS
-    from dns_node.interfaces.console.verb_table import verb_table
-    from dns_node.processes.node.features import FEATURES
-
     name = topic[0] if topic else None
     columns = min(terminal_columns(), COLUMNS)
     try:

@@ -2,6 +2,7 @@
 
 from dns_node.config.option_parser import new_parser
 from dns_node.system.world import World
+lazy from dns_node.cli import resolver_process
 
 
 def resolver_command(words: list[str], world: World) -> int:
@@ -14,6 +15,4 @@ def resolver_command(words: list[str], world: World) -> int:
     )
     parser.add_argument("--scenario", metavar="FILE", required=True, help="the scenario")
     options = parser.parse_args(words)
-    from dns_node.cli import resolver_process
-
     return resolver_process.run(world, options.scenario)

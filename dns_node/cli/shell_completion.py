@@ -21,6 +21,9 @@ from dns_node.interfaces.console.ctl import completions
 from dns_node.interfaces.console.node_selection import AmbiguousNodeError, select_data_dir
 from dns_node.system.running_nodes import running_nodes
 from dns_node.system.world import World
+lazy from dns_node.config.load import load
+lazy from dns_node.interfaces.console.verb_table import verb_table
+lazy from dns_node.processes.node.features import FEATURES
 
 BASH = r"""# Completion of dns-node for bash; in ~/.bashrc: source <(dns-node completion bash)
 _dns_node() {
@@ -140,8 +143,6 @@ def _node_options(before: Sequence[str]) -> Namespace:
 def _node_ids(config: str | None) -> Iterable[str]:
     if config is None and (running := running_nodes()):
         return [node.id for node in running]
-    from dns_node.config.load import load
-
     try:
         return load(config or "dns-config.json").nodes
     except DnsNodeError:
@@ -163,9 +164,6 @@ def _console_words(options: Namespace, line: Sequence[str], world: World) -> lis
             return [one.rstrip() for one in found]
     if len(line) > 1:
         return []
-    from dns_node.interfaces.console.verb_table import verb_table
-    from dns_node.processes.node.features import FEATURES
-
     return _matching(line[0].upper(), verb_table(FEATURES).names_at("ctl"))
 
 

@@ -1,12 +1,9 @@
 """An event that any number of listeners can subscribe to."""
 
 from collections.abc import Callable
-from typing import Generic, ParamSpec
-
-Arguments = ParamSpec("Arguments")
 
 
-class Event(Generic[Arguments]):
+class Event[**Arguments]:
     """A list of listeners that are called when the event is emitted.
 
     Use an event where listeners are optional, or are created after its source. A callback that the

@@ -80,60 +80,36 @@ def _read_mac_key(value: Any, path: str, reading: ParseContext) -> Any:
 class ExternalAccount:
     """`acme.external_account`: credentials that bind the cluster to a customer's account."""
 
-    key_id: str = setting(text("a key id"), "The key id from the authority.", is_live=True)
+    key_id: str = setting(text("a key id"))
+    """The key id from the authority."""
     password: str | None = setting(
-        optional(Shape("a key in Base64", _read_mac_key, is_literal=True)),
-        "The HMAC key from the authority. The cluster keeps it encrypted, and never shows it "
-        "again.",
-        None,
-        is_live=True,
+        optional(Shape("a key in Base64", _read_mac_key, is_literal=True)), None
     )
+    """The HMAC key from the authority. The cluster keeps it encrypted, and never shows it again."""
 
 
 @dataclass(frozen=True, slots=True)
 class AcmeSection:
     """`acme`: which certificate the cluster gets, and from which authority."""
 
-    names: tuple[str, ...] = setting(
-        _names(),
-        "The certificate for HTTPS and encrypted DNS covers these names. Certificate files take "
-        "precedence.",
-        [],
-        is_live=True,
-    )
-    directory: str | None = setting(
-        optional(_directory()),
-        "The URL of the certificate authority's ACME directory. By setting it, you accept the "
-        "authority's terms of service. Without it, no certificate is ordered.",
-        None,
-        is_live=True,
-    )
-    email: str | None = setting(
-        optional(Shape("an e-mail address", _read_email)),
-        "The certificate authority can reach you at this address.",
-        None,
-        is_live=True,
-    )
-    profile: str | None = setting(
-        optional(text("the name of a profile")),
-        "The kind of certificate, if the authority offers several. By default, the authority "
-        "chooses.",
-        None,
-        is_live=True,
-    )
-    alias: str | None = setting(
-        optional(domain_name(may_be_root=False)),
-        "The target of your `_acme-challenge` CNAME records, which must be in a zone of this "
-        "cluster. Set it if the certificate's names are hosted elsewhere.",
-        None,
-        is_live=True,
-    )
+    names: tuple[str, ...] = setting(_names(), [])
+    """The certificate for HTTPS and encrypted DNS covers these names. Certificate files take
+    precedence."""
+    directory: str | None = setting(optional(_directory()), None)
+    """The URL of the certificate authority's ACME directory. By setting it, you accept the
+    authority's terms of service. Without it, no certificate is ordered."""
+    email: str | None = setting(optional(Shape("an e-mail address", _read_email)), None)
+    """The certificate authority can reach you at this address."""
+    profile: str | None = setting(optional(text("the name of a profile")), None)
+    """The kind of certificate, if the authority offers several. By default, the authority
+    chooses."""
+    alias: str | None = setting(optional(domain_name(may_be_root=False)), None)
+    """The target of your `_acme-challenge` CNAME records, which must be in a zone of this cluster.
+    Set it if the certificate's names are hosted elsewhere."""
     external_account: ExternalAccount | None = setting(
-        optional(section_shape(ExternalAccount)),
-        "The `key_id` and `password` for external account binding, if the authority requires it.",
-        None,
-        is_live=True,
+        optional(section_shape(ExternalAccount)), None
     )
+    """The `key_id` and `password` for external account binding, if the authority requires it."""
 
     @property
     def is_enabled(self) -> bool:

@@ -47,71 +47,35 @@ def _backend_name() -> Shape:
 class BackendSection:
     """One of `backends.servers`: a nameserver or a database that gets zones."""
 
-    name: str = setting(
-        _backend_name(), "The name of the backend in `STATUS`, the log and metrics.", is_live=True
-    )
-    type: str = setting(
-        choice(*NAME_SERVERS, "coredns_mysql"),
-        "`bind`, `nsd` and `coredns` get zone files, `coredns_mysql` gets rows in MySQL or "
-        "MariaDB.",
-        is_live=True,
-    )
-    node: str | None = setting(
-        optional(text("the id of a node")),
-        "The node that feeds the backend; by default, the leader. For a server that gets zone "
-        "files, you must name the node that runs on the server's machine.",
-        None,
-        is_live=True,
-    )
+    name: str = setting(_backend_name())
+    """The name of the backend in `STATUS`, the log and metrics."""
+    type: str = setting(choice(*NAME_SERVERS, "coredns_mysql"))
+    """`bind`, `nsd` and `coredns` get zone files, `coredns_mysql` gets rows in MySQL or MariaDB."""
+    node: str | None = setting(optional(text("the id of a node")), None)
+    """The node that feeds the backend; by default, the leader. For a server that gets zone files,
+    you must name the node that runs on the server's machine."""
     host: str = setting(
-        host("a host name, an IP address or the path of a socket", may_be_path=True),
-        "The address of the database, or the address at which the nameserver answers DNS. For a "
-        "database on the same machine, you can give the path of its Unix socket, such as "
-        "`/run/mysqld/mysqld.sock`.",
-        "127.0.0.1",
-        is_live=True,
+        host("a host name, an IP address or the path of a socket", may_be_path=True), "127.0.0.1"
     )
-    port: int | None = setting(
-        optional(whole(1, 65535)),
-        "The backend's port. It is required for servers that get zone files. For a database, the "
-        "default is 3306.",
-        None,
-        is_live=True,
-    )
-    zones: tuple[str, ...] = setting(
-        list_of(name_pattern(), least=1),
-        "The backend gets the zones whose names match these patterns. Leave out the final dot. `*` "
-        "stands for any characters.",
-        ["*"],
-        is_live=True,
-    )
-    database: str = setting(
-        text("the name of a database", size_max=64),
-        "The name of the database.",
-        "coredns",
-        is_live=True,
-    )
-    username: str = setting(
-        text("a user name", size_max=80), "The user of the database.", "coredns", is_live=True
-    )
-    password: str | None = setting(
-        optional(password()),
-        "The user's password. The cluster keeps it encrypted, and never shows it again.",
-        None,
-        is_live=True,
-    )
-    tls: bool = setting(
-        boolean(),
-        "Whether to connect to the database with TLS and check its certificate.",
-        False,
-        is_live=True,
-    )
-    remove_others: bool = setting(
-        boolean(),
-        "Whether to delete zones from the database that did not come from this cluster.",
-        False,
-        is_live=True,
-    )
+    """The address of the database, or the address at which the nameserver answers DNS. For a
+    database on the same machine, you can give the path of its Unix socket, such as
+    `/run/mysqld/mysqld.sock`."""
+    port: int | None = setting(optional(whole(1, 65535)), None)
+    """The backend's port. It is required for servers that get zone files. For a database, the
+    default is 3306."""
+    zones: tuple[str, ...] = setting(list_of(name_pattern(), least=1), ["*"])
+    """The backend gets the zones whose names match these patterns. Leave out the final dot. `*`
+    stands for any characters."""
+    database: str = setting(text("the name of a database", size_max=64), "coredns")
+    """The name of the database."""
+    username: str = setting(text("a user name", size_max=80), "coredns")
+    """The user of the database."""
+    password: str | None = setting(optional(password()), None)
+    """The user's password. The cluster keeps it encrypted, and never shows it again."""
+    tls: bool = setting(boolean(), False)
+    """Whether to connect to the database with TLS and check its certificate."""
+    remove_others: bool = setting(boolean(), False)
+    """Whether to delete zones from the database that did not come from this cluster."""
 
     @property
     def has_socket(self) -> bool:
@@ -199,38 +163,20 @@ def port_of(backend: BackendSection) -> int:
 class BackendsSection:
     """`backends`: other nameservers and databases that get the zones of the cluster."""
 
-    servers: tuple[BackendSection, ...] = setting(
-        _backends(),
-        "Nameservers and databases to which the cluster writes its zones. A new one gets all its "
-        "zones at once.",
-        [],
-        is_live=True,
-    )
-    check_every: str = setting(
-        duration(),
-        "How often to compare a backend with the zones. Changes that others made there are "
-        "reported and undone.",
-        "10m",
-        is_live=True,
-    )
-    directory: str | None = setting(
-        optional(file_path("a directory", is_per_node=True)),
-        "The directory for zone files, with a subdirectory for each backend. The default is "
-        "`backends` in the node's data directory.",
-        None,
-        is_live=True,
-    )
-    rndc: tuple[str, ...] = setting(
-        list_of(text("a word of the command"), least=1),
-        "The command that controls BIND on the node's machine. `{name}` stands for the name of the "
-        "backend.",
-        ["rndc"],
-        is_live=True,
-    )
+    servers: tuple[BackendSection, ...] = setting(_backends(), [])
+    """Nameservers and databases to which the cluster writes its zones. A new one gets all its zones
+    at once."""
+    check_every: str = setting(duration(), "10m")
+    """How often to compare a backend with the zones. Changes that others made there are reported
+    and undone."""
+    directory: str | None = setting(optional(file_path("a directory", is_per_node=True)), None)
+    """The directory for zone files, with a subdirectory for each backend. The default is `backends`
+    in the node's data directory."""
+    rndc: tuple[str, ...] = setting(list_of(text("a word of the command"), least=1), ["rndc"])
+    """The command that controls BIND on the node's machine. `{name}` stands for the name of the
+    backend."""
     nsd_control: tuple[str, ...] = setting(
-        list_of(text("a word of the command"), least=1),
-        "The command that controls NSD on the node's machine. `{name}` stands for the name of the "
-        "backend.",
-        ["nsd-control"],
-        is_live=True,
+        list_of(text("a word of the command"), least=1), ["nsd-control"]
     )
+    """The command that controls NSD on the node's machine. `{name}` stands for the name of the
+    backend."""

@@ -39,7 +39,7 @@ def read_cached_settings(data_dir: str) -> dict[str, str]:
             _apply_changes(shared, zlib.crc32(copy), Path(data_dir, CHANGES_NAME).read_bytes())
     except OSError as error:
         return dict(WHILE_DAMAGED) if error.errno == errno.EIO else {}
-    except (ValueError, TypeError, AttributeError):
+    except ValueError, TypeError, AttributeError:
         return dict(WHILE_DAMAGED)
     return shared
 
@@ -73,7 +73,7 @@ def compose_cached_settings(shared: Mapping[str, str]) -> bytes:
     for name, text in shared.items():
         try:
             values[name] = json.loads(text)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             continue
     if shared.get(RECURSION, "").endswith(CONFIRMED):
         values[_IS_CONFIRMED] = True

@@ -82,5 +82,5 @@ def _read_number(file: Path, key: str) -> int | None:
     words = _read(file).split()
     try:
         return int(words[words.index(key) + 1])
-    except (ValueError, IndexError):
+    except ValueError, IndexError:
         return None

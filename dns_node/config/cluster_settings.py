@@ -69,7 +69,8 @@ LARGE_TEXT_MAX = 4 * LARGE_OCTETS_MAX
 
 @dataclass(frozen=True, slots=True, eq=False)
 class ClusterSetting:
-    """The declaration of one cluster-wide setting; *default* is a JSON value.
+    """The declaration of one cluster-wide setting; *describe* returns its documentation, and
+    *default* is a JSON value.
 
     *since* is the store schema that introduced the setting. If the state machine reads a setting, a
     release may change its type or its default only together with the schema.
@@ -77,7 +78,7 @@ class ClusterSetting:
 
     name: str
     shape: Shape
-    document: str
+    describe: Callable[[], str]
     default: Any
     since: int = 1
 
@@ -85,12 +86,18 @@ class ClusterSetting:
 RECORDS_PER_TYPE = ClusterSetting(
     "limits.records_per_type",
     whole(1, 5000),
-    "The maximum number of records of one type at one name. The records must also fit into one DNS "
-    "message of 64 KiB.",
+    lambda: (
+        "The maximum number of records of one type at one name. The records must also fit "
+        "into one DNS "
+        "message of 64 KiB."
+    ),
     5000,
 )
 TYPES_PER_NAME = ClusterSetting(
-    "limits.types_per_name", whole(1, 1000), "The maximum number of record types at one name.", 100
+    "limits.types_per_name",
+    whole(1, 1000),
+    lambda: "The maximum number of record types at one name.",
+    100,
 )
 
 SETTINGS = {setting.name: setting for setting in (RECORDS_PER_TYPE, TYPES_PER_NAME)}
@@ -98,8 +105,10 @@ SETTINGS = {setting.name: setting for setting in (RECORDS_PER_TYPE, TYPES_PER_NA
 QUIET = ClusterSetting(
     "quiet",
     boolean(),
-    "Send no NOTIFY, no zones to backends and no alarms to a webhook. A restore from a backup "
-    "turns this on. Turn it off when the cluster replaces the old one.",
+    lambda: (
+        "Send no NOTIFY, no zones to backends and no alarms to a webhook. A restore from a backup "
+        "turns this on. Turn it off when the cluster replaces the old one."
+    ),
     False,
 )
 """The setting that suppresses all messages to other servers. The state machine does not read it. It
@@ -136,7 +145,7 @@ def _cached_parser(setting: ClusterSetting) -> Callable[[str], ParsedValue]:
                 return ParsedValue(secondaries.parse(text), reading, True)
         try:
             raw, is_compact = decoder.decode(text)
-        except (ValueError, msgspec.DecodeError):  # This decoder accepts only valid UTF-8.
+        except ValueError, msgspec.DecodeError:  # This decoder accepts only valid UTF-8.
             raw, is_compact = json.loads(text), False
             if refuse_invalid_utf8(raw, setting.name, reading):
                 return ParsedValue(UNREADABLE, reading, False)

@@ -31,89 +31,44 @@ DEVICE_RULES: Final = "device_rules"
 class DeviceRules:
     """One of `device_rules`. The rules follow the device into any view."""
 
-    device: str = setting(
-        device_reference(),
-        "A name from `devices`, an id, a MAC address or an IP address.",
-        is_live=True,
-    )
-    extra_block_lists: tuple[str, ...] = setting(
-        list_of(block_list()), "Further block lists.", [], is_live=True
-    )
-    allow_lists: tuple[str, ...] = setting(
-        list_of(allow_list()), "Further lists of names that are never blocked.", [], is_live=True
-    )
-    disabled_lists: tuple[str, ...] = setting(
-        list_of(block_list()),
-        "Block lists and allow lists that are switched off for the device.",
-        [],
-        is_live=True,
-    )
-    allowed_names: tuple[str, ...] = setting(
-        list_of(allowed_name()), "Names that are never blocked for the device.", [], is_live=True
-    )
-    blocked_names: tuple[str, ...] = setting(
-        list_of(blocked_name()),
-        "Names that are blocked. The device's allowed and blocked names take precedence over all "
-        "others.",
-        [],
-        is_live=True,
-    )
-    blocked_services: tuple[str, ...] = setting(
-        list_of(service_id()), "Further services that are blocked.", [], is_live=True
-    )
-    exempt_services: tuple[str, ...] = setting(
-        list_of(service_id()),
-        "Services that the device may use although its view or the cluster blocks them. Schedules"
-        " still apply.",
-        [],
-        is_live=True,
-    )
-    schedule: tuple[Period, ...] = setting(
-        schedule(), "Periods of the week with more blocking.", [], is_live=True
-    )
+    device: str = setting(device_reference())
+    """A name from `devices`, an id, a MAC address or an IP address."""
+    extra_block_lists: tuple[str, ...] = setting(list_of(block_list()), [])
+    """Further block lists."""
+    allow_lists: tuple[str, ...] = setting(list_of(allow_list()), [])
+    """Further lists of names that are never blocked."""
+    disabled_lists: tuple[str, ...] = setting(list_of(block_list()), [])
+    """Block lists and allow lists that are switched off for the device."""
+    allowed_names: tuple[str, ...] = setting(list_of(allowed_name()), [])
+    """Names that are never blocked for the device."""
+    blocked_names: tuple[str, ...] = setting(list_of(blocked_name()), [])
+    """Names that are blocked. The device's allowed and blocked names take precedence over all
+    others."""
+    blocked_services: tuple[str, ...] = setting(list_of(service_id()), [])
+    """Further services that are blocked."""
+    exempt_services: tuple[str, ...] = setting(list_of(service_id()), [])
+    """Services that the device may use although its view or the cluster blocks them. Schedules
+    still apply."""
+    schedule: tuple[Period, ...] = setting(schedule(), [])
+    """Periods of the week with more blocking."""
     temporary_rules: tuple[TemporaryRule, ...] = temporary_rules_setting()
-    paused_until: str | None = setting(
-        optional(instant()),
-        "Until this time, lists, names, services and schedules block nothing for the device.",
-        None,
-        is_live=True,
-    )
-    pause_keeps_own_rules: bool = setting(
-        boolean(),
-        "Whether the pause lifts only the rules for all clients. The rules and schedules of the "
-        "device and of its view then stay in force.",
-        False,
-        is_live=True,
-    )
-    bedtime_lifted_until: str | None = setting(
-        optional(instant()),
-        "Until this time, the device's and its view's periods with `block_all` block nothing.",
-        None,
-        is_live=True,
-    )
-    safe_search: bool | None = setting(
-        optional(boolean()),
-        "Whether the device gets safe search. By default, it follows its view.",
-        None,
-        is_live=True,
-    )
-    safe_search_youtube: bool | None = setting(
-        optional(boolean()),
-        "Whether the device's safe search includes YouTube's restricted mode. By default, the "
-        "device follows its view.",
-        None,
-        is_live=True,
-    )
-    filter_aaaa: bool | None = setting(
-        optional(boolean()),
-        "Whether AAAA records are removed from all resolved answers. By default, the device "
-        "follows its view. If this is false, only the device's own `filter_aaaa_names` apply.",
-        None,
-        is_live=True,
-    )
-    filter_aaaa_names: tuple[str, ...] = setting(
-        list_of(whole_domain()), "Further domains whose AAAA records are removed.", [], is_live=True
-    )
+    paused_until: str | None = setting(optional(instant()), None)
+    """Until this time, lists, names, services and schedules block nothing for the device."""
+    pause_keeps_own_rules: bool = setting(boolean(), False)
+    """Whether the pause lifts only the rules for all clients. The rules and schedules of the device
+    and of its view then stay in force."""
+    bedtime_lifted_until: str | None = setting(optional(instant()), None)
+    """Until this time, the device's and its view's periods with `block_all` block nothing."""
+    safe_search: bool | None = setting(optional(boolean()), None)
+    """Whether the device gets safe search. By default, it follows its view."""
+    safe_search_youtube: bool | None = setting(optional(boolean()), None)
+    """Whether the device's safe search includes YouTube's restricted mode. By default, the device
+    follows its view."""
+    filter_aaaa: bool | None = setting(optional(boolean()), None)
+    """Whether AAAA records are removed from all resolved answers. By default, the device follows
+    its view. If this is false, only the device's own `filter_aaaa_names` apply."""
+    filter_aaaa_names: tuple[str, ...] = setting(list_of(whole_domain()), [])
+    """Further domains whose AAAA records are removed."""
 
     @property
     def path(self) -> str:

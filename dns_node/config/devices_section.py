@@ -139,37 +139,30 @@ class DeviceSection:
     """One of `devices`: a client with a name."""
 
     name: str = setting(
-        _shape(_parse_name, f"a name of up to {NAME_CHARACTERS_MAX} characters, not an address"),
-        "The name that the query log and the top lists show. Views and the rules of block lists "
-        "refer to the device by this name.",
-        is_live=True,
+        _shape(_parse_name, f"a name of up to {NAME_CHARACTERS_MAX} characters, not an address")
     )
+    """The name that the query log and the top lists show. Views and the rules of block lists refer
+    to the device by this name."""
     addresses: tuple[str, ...] = setting(
-        list_of(_shape(parse_address, 'a single address like "192.168.1.20"')),
-        "The device's IP addresses.",
-        [],
-        is_live=True,
+        list_of(_shape(parse_address, 'a single address like "192.168.1.20"')), []
     )
+    """The device's IP addresses."""
     macs: tuple[str, ...] = setting(
-        list_of(_shape(parse_mac, 'a MAC address like "00:00:5e:00:53:01"')),
-        "The device's MAC addresses. A node recognizes them in the networks to which it is "
-        "connected, and behind a router in `access.routers`.",
-        [],
-        is_live=True,
+        list_of(_shape(parse_mac, 'a MAC address like "00:00:5e:00:53:01"')), []
     )
+    """The device's MAC addresses. A node recognizes them in the networks to which it is connected,
+    and behind a router in `access.routers`."""
     ids: tuple[str, ...] = setting(
-        list_of(_shape(parse_id, "an id of up to 63 letters, digits and hyphens")),
-        "The ids that the device sends over encrypted DNS, in the path `/dns-query/ID` or as the "
-        "first label of the TLS server name.",
-        [],
-        is_live=True,
+        list_of(_shape(parse_id, "an id of up to 63 letters, digits and hyphens")), []
     )
+    """The ids that the device sends over encrypted DNS, in the path `/dns-query/ID` or as the first
+    label of the TLS server name."""
     roaming: bool = setting(
         boolean(),
-        "Whether the device may use the resolver from any address. Its ids then need at least "
-        f"{ROAMING_ID_CHARACTERS_MIN} characters, and only their hashes are stored and shown.",
         False,
-        is_live=True,
+        document="Whether the device may use the resolver from any address. Its ids then "
+        "need at least "
+        f"{ROAMING_ID_CHARACTERS_MIN} characters, and only their hashes are stored and shown.",
     )
 
     @property
@@ -256,7 +249,7 @@ class Sender(NamedTuple):
     device_id: str = ""
 
     @classmethod
-    def parse(cls, text: str) -> "Sender":
+    def parse(cls, text: str) -> Sender:
         """Return the sender of which only *text* is known: an address, a MAC address or an id."""
         return cls(parse_address(text), parse_mac(text), parse_id(text))
 

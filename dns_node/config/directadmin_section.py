@@ -24,28 +24,18 @@ from dns_node.config.typed_values import (
 class DirectAdminServer:
     """One of `directadmin.servers`: a DirectAdmin server and the credentials for its API."""
 
-    hostname: str = setting(host("a host name"), "The server's own host name.", is_live=True)
-    account: str = setting(
-        text("the name of an account"),
-        "The account with which the server sends its zones.",
-        is_live=True,
-    )
-    url: str = setting(
-        web_address(), "The server's URL, such as `https://da1.example.net:2222`.", is_live=True
-    )
-    username: str = setting(text("a user name"), "An administrator on the server.", is_live=True)
-    password: str | None = setting(
-        optional(password()),
-        "The password. The cluster keeps it encrypted, and never shows it again.",
-        None,
-        is_live=True,
-    )
-    verify_certificate: bool = setting(
-        boolean(),
-        "Whether the server's certificate must be valid for its name.",
-        True,
-        is_live=True,
-    )
+    hostname: str = setting(host("a host name"))
+    """The server's own host name."""
+    account: str = setting(text("the name of an account"))
+    """The account with which the server sends its zones."""
+    url: str = setting(web_address())
+    """The server's URL, such as `https://da1.example.net:2222`."""
+    username: str = setting(text("a user name"))
+    """An administrator on the server."""
+    password: str | None = setting(optional(password()), None)
+    """The password. The cluster keeps it encrypted, and never shows it again."""
+    verify_certificate: bool = setting(boolean(), True)
+    """Whether the server's certificate must be valid for its name."""
 
     def __str__(self) -> str:
         """Describe the server for logs, without the password."""
@@ -56,24 +46,12 @@ class DirectAdminServer:
 class DirectAdminSection:
     """`directadmin`: DirectAdmin servers that send their zones."""
 
-    servers: tuple[DirectAdminServer, ...] = setting(
-        list_of(section_shape(DirectAdminServer)),
-        "Servers whose lists of domains are checked. Zones whose domain is gone are removed, "
-        "within `limits.mass_delete_percent`.",
-        [],
-        is_live=True,
-    )
-    look_every_s: int = setting(
-        whole(1, 604_800, "seconds"),
-        "How often the servers are checked. A zone is removed after two checks without its "
-        "domain; the very first check only reports.",
-        3600,
-        is_live=True,
-    )
-    has_owner_check: bool = setting(
-        boolean(),
-        "Tell a server that creates a subdomain which user owns the parent domain (DirectAdmin "
-        "1.59 and later), not only that it exists.",
-        True,
-        is_live=True,
-    )
+    servers: tuple[DirectAdminServer, ...] = setting(list_of(section_shape(DirectAdminServer)), [])
+    """Servers whose lists of domains are checked. Zones whose domain is gone are removed, within
+    `limits.mass_delete_percent`."""
+    look_every_s: int = setting(whole(1, 604_800, "seconds"), 3600)
+    """How often the servers are checked. A zone is removed after two checks without its domain; the
+    very first check only reports."""
+    has_owner_check: bool = setting(boolean(), True)
+    """Tell a server that creates a subdomain which user owns the parent domain (DirectAdmin 1.59
+    and later), not only that it exists."""

@@ -44,26 +44,14 @@ def _resolver_name() -> Shape:
 class EncryptedDns:
     """`encrypted_dns`: what `tls_loc`, `https_loc`, `quic_loc` and `http3_loc` have in common."""
 
-    certificate: str | None = setting(
-        optional(pem_file()),
-        "The certificate, followed by those of its issuers. It is read again when it changes. The "
-        "default is `http.certificate`, else the one from `acme`, else the node's own.",
-        None,
-        is_live=True,
-    )
-    key: str | None = setting(
-        optional(pem_file()),
-        "The certificate's private key, if it is not in the same file.",
-        None,
-        is_live=True,
-    )
-    name: str | None = setting(
-        optional(_resolver_name()),
-        "The resolver's name in its certificate. If it is set, the resolver's clients can "
-        "discover its encrypted addresses (RFC 9462).",
-        None,
-        is_live=True,
-    )
+    certificate: str | None = setting(optional(pem_file()), None)
+    """The certificate, followed by those of its issuers. It is read again when it changes. The
+    default is `http.certificate`, else the one from `acme`, else the node's own."""
+    key: str | None = setting(optional(pem_file()), None)
+    """The certificate's private key, if it is not in the same file."""
+    name: str | None = setting(optional(_resolver_name()), None)
+    """The resolver's name in its certificate. If it is set, the resolver's clients can discover its
+    encrypted addresses (RFC 9462)."""
 
     def find_ineffective(self) -> Iterator[Problem]:
         """Yield the keys that have no effect because of other keys."""

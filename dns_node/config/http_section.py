@@ -46,41 +46,21 @@ def find_key_without_certificate(certificate: str | None, key: str | None) -> It
 class Http:
     """`http`: HTTPS, and reverse proxies in front of the node."""
 
-    certificate: str | None = setting(
-        optional(pem_file()),
-        "The certificate for HTTPS, followed by the certificates of its issuers. The file is read "
-        "again when it changes. By default, the node uses the certificate from `acme`, or else a "
-        "self-signed one.",
-        None,
-        is_live=True,
-    )
-    key: str | None = setting(
-        optional(pem_file()),
-        "The certificate's private key, if it is not in the same file.",
-        None,
-        is_live=True,
-    )
-    proxies: tuple[str, ...] = setting(
-        list_of(client_network()),
-        "Proxies that may use plain HTTP, and name the client in `X-Forwarded-For` or `Forwarded`. "
-        "The list also applies to DNS over HTTPS.",
-        [],
-        is_live=True,
-    )
-    public_url: str | None = setting(
-        optional(web_address()),
-        "The address at which browsers reach this node's web page through a proxy. Links from "
-        "`LOGIN` begin with it, or by default with `http_loc`.",
-        None,
-        is_live=True,
-    )
-    dyndns_error_status: bool = setting(
-        boolean(),
-        "Whether a failed dyndns2 update gets an HTTP error status instead of 200, for clients "
-        "that ignore the text of the reply.",
-        False,
-        is_live=True,
-    )
+    certificate: str | None = setting(optional(pem_file()), None)
+    """The certificate for HTTPS, followed by the certificates of its issuers. The file is read
+    again when it changes. By default, the node uses the certificate from `acme`, or else a
+    self-signed one."""
+    key: str | None = setting(optional(pem_file()), None)
+    """The certificate's private key, if it is not in the same file."""
+    proxies: tuple[str, ...] = setting(list_of(client_network()), [])
+    """Proxies that may use plain HTTP, and name the client in `X-Forwarded-For` or `Forwarded`. The
+    list also applies to DNS over HTTPS."""
+    public_url: str | None = setting(optional(web_address()), None)
+    """The address at which browsers reach this node's web page through a proxy. Links from `LOGIN`
+    begin with it, or by default with `http_loc`."""
+    dyndns_error_status: bool = setting(boolean(), False)
+    """Whether a failed dyndns2 update gets an HTTP error status instead of 200, for clients that
+    ignore the text of the reply."""
 
     @property
     def public_origin(self) -> str:

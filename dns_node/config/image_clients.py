@@ -42,6 +42,6 @@ def predates_release_2(data_dir: str) -> bool:
     """Return whether ``node.json`` shows that a release before 2.0 has created *data_dir*."""
     try:
         identity = json.loads(strip_checksum(Path(data_dir, "node.json").read_bytes()))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return False
     return isinstance(identity, dict) and "format" in identity and not identity.get("is_since_2")

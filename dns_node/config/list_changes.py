@@ -2,14 +2,11 @@
 
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import Any, Final, Generic, TypeVar
+from typing import Any, Final
 
 _STEPS: Final = (4096, 256, 16, 1)
 """Numbers of items to compare at once. Comparing slices is much faster than a loop over items."""
 _REMEMBERED_ENTRIES_MIN: Final = 64
-
-_Entry = TypeVar("_Entry")
-_Key = TypeVar("_Key")
 
 
 def common_ends(old: Sequence[Any], new: Sequence[Any]) -> tuple[int, int]:
@@ -27,23 +24,23 @@ def _common_start(old: Sequence[Any], new: Sequence[Any]) -> int:
     return length
 
 
-def changed_parts(
-    old: Sequence[_Entry], new: Sequence[_Entry]
-) -> tuple[Sequence[_Entry], Sequence[_Entry]]:
+def changed_parts[Entry](
+    old: Sequence[Entry], new: Sequence[Entry]
+) -> tuple[Sequence[Entry], Sequence[Entry]]:
     """Return *old* and *new* without their `common_ends`."""
     head, tail = common_ends(old, new)
     return old[head : len(old) - tail], new[head : len(new) - tail]
 
 
-class ListIndex(Generic[_Entry, _Key]):
+class ListIndex[Entry, Key]:
     """Groups the entries of lists by the keys that *keys_of* returns for each. It derives the index
     of a list from that of a similar, recent list. Any thread may use it."""
 
-    def __init__(self, keys_of: Callable[[_Entry], Iterable[_Key]]):
+    def __init__(self, keys_of: Callable[[Entry], Iterable[Key]]):
         self._keys_of = keys_of
-        self._recent = deque[tuple[tuple[_Entry, ...], dict[_Key, list[_Entry]]]](maxlen=6)
+        self._recent = deque[tuple[tuple[Entry, ...], dict[Key, list[Entry]]]](maxlen=6)
 
-    def __call__(self, entries: tuple[_Entry, ...]) -> Mapping[_Key, Sequence[_Entry]]:
+    def __call__(self, entries: tuple[Entry, ...]) -> Mapping[Key, Sequence[Entry]]:
         """Return the *entries* that have each key, in their order."""
         if len(entries) < _REMEMBERED_ENTRIES_MIN:
             return self._group(entries)
@@ -57,16 +54,16 @@ class ListIndex(Generic[_Entry, _Key]):
         self._recent.append((entries, found))
         return found
 
-    def _group(self, entries: Iterable[_Entry]) -> dict[_Key, list[_Entry]]:
-        index: dict[_Key, list[_Entry]] = {}
+    def _group(self, entries: Iterable[Entry]) -> dict[Key, list[Entry]]:
+        index: dict[Key, list[Entry]] = {}
         for entry in entries:
             for key in set(self._keys_of(entry)):
                 index.setdefault(key, []).append(entry)
         return index
 
     def _derive(
-        self, old: Sequence[_Entry], index: dict[_Key, list[_Entry]], new: Sequence[_Entry]
-    ) -> dict[_Key, list[_Entry]] | None:
+        self, old: Sequence[Entry], index: dict[Key, list[Entry]], new: Sequence[Entry]
+    ) -> dict[Key, list[Entry]] | None:
         """Return the index of *new*, or None if the *index* of *old* is of no help."""
         head, tail = common_ends(old, new)
         if 2 * (head + tail) < len(old):

@@ -7,6 +7,8 @@ import shlex
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 
+lazy from ruamel.yaml.error import MarkedYAMLError, YAMLError
+
 from dns_node.config.address import parse_address
 from dns_node.config.cluster_settings import RECURSION
 from dns_node.config.consistency import check_consistency, find_tcp_listener
@@ -20,6 +22,7 @@ from dns_node.config.shared_settings import with_implied_modes
 from dns_node.config.source_text import parse_json, read_source
 from dns_node.config.typed_values import UNREADABLE, ParseContext, refuse_invalid_utf8, shown_json
 from dns_node.diagnostics.errors import InputError, Problem
+lazy from dns_node.config.yaml_text import load_yaml
 
 _NODE_ID = re.compile(r"[A-Za-z0-9_-]{1,32}\Z")
 
@@ -232,10 +235,6 @@ def parse_document(path: str, source_text: str) -> Any:
 
 def parse_yaml(path: str, source_text: str) -> Any:
     """Return the YAML document in *source_text*; raises InputError."""
-    from ruamel.yaml.error import MarkedYAMLError, YAMLError
-
-    from dns_node.config.yaml_text import load_yaml
-
     try:
         return load_yaml(source_text)
     except MarkedYAMLError as error:

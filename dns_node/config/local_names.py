@@ -26,6 +26,7 @@ from dns_node.config.views_section import VIEW_NAME, ViewSection
 from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.messages import Message
 from dns_node.wire.names import ParseError, reverse_name
+lazy from dns_node.wire.rdata import parse_rdata, parse_type, rdata_text, type_text
 
 LOCAL_NAMES: Final = "local_names"
 PASS: Final = "PASS"
@@ -46,36 +47,19 @@ _ZONE_TYPES: Final = (
 class LocalNameSection:
     """One of `local_names`. After parsing, it has a type, and its name and value are canonical."""
 
-    name: str = setting(
-        domain_name(may_be_root=False),
-        "The name. A leading `*.` makes it match all names below a domain.",
-        is_live=True,
-    )
-    type: str | None = setting(
-        optional(text()),
-        "A record type, `PASS` to resolve the name normally, or `NXDOMAIN`. The default is A or "
-        "AAAA if the value is an address, and otherwise CNAME.",
-        None,
-        is_live=True,
-    )
-    value: str | None = setting(
-        optional(replace(text(size_max=4096), is_literal=True)),
-        "The record's data, as in a zone file.",
-        None,
-        is_live=True,
-    )
-    ttl_s: int = setting(
-        whole(0, TTL_S_MAX, "seconds"), "The record's TTL.", DEFAULT_TTL_S, is_live=True
-    )
-    view: str | None = setting(
-        optional(replace(text(), is_literal=True)),
-        "The view whose clients get the record. By default, all clients of the resolver get it.",
-        None,
-        is_live=True,
-    )
-    reverse: bool = setting(
-        boolean(), "Whether a reverse lookup of the address returns this name.", True, is_live=True
-    )
+    name: str = setting(domain_name(may_be_root=False))
+    """The name. A leading `*.` makes it match all names below a domain."""
+    type: str | None = setting(optional(text()), None)
+    """A record type, `PASS` to resolve the name normally, or `NXDOMAIN`. The default is A or AAAA
+    if the value is an address, and otherwise CNAME."""
+    value: str | None = setting(optional(replace(text(size_max=4096), is_literal=True)), None)
+    """The record's data, as in a zone file."""
+    ttl_s: int = setting(whole(0, TTL_S_MAX, "seconds"), DEFAULT_TTL_S)
+    """The record's TTL."""
+    view: str | None = setting(optional(replace(text(), is_literal=True)), None)
+    """The view whose clients get the record. By default, all clients of the resolver get it."""
+    reverse: bool = setting(boolean(), True)
+    """Whether a reverse lookup of the address returns this name."""
 
     @property
     def identity(self) -> tuple[str | None, ...]:
@@ -136,16 +120,12 @@ def read_local_name(value: Any, path: str, reading: ParseContext) -> Any:
 
 def canonical_type(kind: str) -> str:
     """Return the regular spelling of the type *kind*. Raises ParseError."""
-    from dns_node.wire.rdata import parse_type, type_text  # dnspython is slow to import.
-
     return kind.upper() if kind.upper() in (PASS, ABSENT) else type_text(parse_type(kind))
 
 
 def canonical_record(kind: str | None, value: str | None) -> tuple[str, str | None]:
     """Return the type and the value of an entry in their regular spelling. Without *kind*, the type
     follows from *value*. Raises ParseError."""
-    from dns_node.wire.rdata import parse_rdata, parse_type, rdata_text
-
     if not kind and value and "://" in value:
         raise ParseError("the value must be an address or a host name, not a URL")
     kind = canonical_type(kind or _implied_type(value or ""))

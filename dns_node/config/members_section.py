@@ -11,26 +11,14 @@ from dns_node.diagnostics.errors import Problem
 class MembersSection:
     """`members`: preferred leaders, sites, and the expiry of absent edge nodes."""
 
-    preferred_leaders: tuple[str, ...] = setting(
-        list_of(text("the id of a voter")),
-        "The voters that should lead. Another one leads only while none of them can.",
-        [],
-        is_live=True,
-    )
-    sites: dict[str, tuple[str, ...]] = setting(
-        by_name(list_of(text("the id of a node"))),
-        "The names of your sites, each with the ids of its nodes. `STATUS` then tells you if the "
-        "loss of a site would stop changes.",
-        {},
-        is_live=True,
-    )
-    edge_absence_s_max: int = setting(
-        whole(10, 31_536_000, "seconds"),
-        "The cluster removes an edge with a generated id after this absence. The edge can return "
-        "while its join token is valid.",
-        86_400,
-        is_live=True,
-    )
+    preferred_leaders: tuple[str, ...] = setting(list_of(text("the id of a voter")), [])
+    """The voters that should lead. Another one leads only while none of them can."""
+    sites: dict[str, tuple[str, ...]] = setting(by_name(list_of(text("the id of a node"))), {})
+    """The names of your sites, each with the ids of its nodes. `STATUS` then tells you if the loss
+    of a site would stop changes."""
+    edge_absence_s_max: int = setting(whole(10, 31_536_000, "seconds"), 86_400)
+    """The cluster removes an edge with a generated id after this absence. The edge can return while
+    its join token is valid."""
 
     def find_unknown_nodes(self, nodes: Collection[str]) -> Iterator[Problem]:
         """Yield a problem if `preferred_leaders` or `sites` lists node ids and none of them is

@@ -26,16 +26,11 @@ class ZoneFile:
     """A zone file that the node loads and keeps in sync, or a glob pattern for several such
     files."""
 
-    file: str = setting(
-        file_path("a path or a glob"), "The file, or a pattern for several.", is_live=True
-    )
-    origin: str | None = setting(
-        optional(plain_name(text("a domain name"))),
-        "The name of the zone, if neither `$ORIGIN` nor the file name gives it. A file may be "
-        "listed with several origins.",
-        None,
-        is_live=True,
-    )
+    file: str = setting(file_path("a path or a glob"))
+    """The file, or a pattern for several."""
+    origin: str | None = setting(optional(plain_name(text("a domain name"))), None)
+    """The name of the zone, if neither `$ORIGIN` nor the file name gives it. A file may be listed
+    with several origins."""
 
 
 def zone_file() -> Shape:
@@ -73,86 +68,68 @@ class NodeEntry:
     """One node under `nodes`; the key is its id."""
 
     raft_loc: Address = setting(
-        address(is_wildcard_allowed=False, may_be_name=True),
-        "The address at which the other nodes reach this one (TCP with TLS 1.3). A name is looked "
-        "up at each connection. A cluster of one listens here only while a join token is valid.",
+        address(is_wildcard_allowed=False, may_be_name=True), needs_restart=True
     )
+    """The address at which the other nodes reach this one (TCP with TLS 1.3). A name is looked up
+    at each connection. A cluster of one listens here only while a join token is valid."""
     query_loc: tuple[Address, ...] = setting(
-        list_of(address(is_wildcard_allowed=True), may_be_single=True),
-        "The addresses for DNS over UDP and TCP. On a wildcard address, replies come from the "
-        "address that was queried. If the machine does not have an address yet, the node answers "
-        "there once it appears. Every node except a witness needs this key.",
+        list_of(address(is_wildcard_allowed=True), may_be_single=True), needs_restart=True
     )
+    """The addresses for DNS over UDP and TCP. On a wildcard address, replies come from the address
+    that was queried. If the machine does not have an address yet, the node answers there once it
+    appears. Every node except a witness needs this key."""
     raft_listen: Address | None = setting(
-        optional(address(is_wildcard_allowed=True)),
-        "Where the node listens for the other nodes, if not at `raft_loc`. Behind NAT, for "
-        "example, `0.0.0.0:4321`. The container image falls back to all addresses by itself.",
-        None,
+        optional(address(is_wildcard_allowed=True)), None, needs_restart=True
     )
+    """Where the node listens for the other nodes, if not at `raft_loc`. Behind NAT, for example,
+    `0.0.0.0:4321`. The container image falls back to all addresses by itself."""
     tls_loc: tuple[Address, ...] = setting(
-        list_of(address(is_wildcard_allowed=True), may_be_single=True),
-        "DNS over TLS (RFC 7858), usually on port 853.",
-        [],
+        list_of(address(is_wildcard_allowed=True), may_be_single=True), [], needs_restart=True
     )
+    """DNS over TLS (RFC 7858), usually on port 853."""
     https_loc: tuple[Address, ...] = setting(
-        list_of(address(is_wildcard_allowed=True), may_be_single=True),
-        "DNS over HTTPS (RFC 8484) at `/dns-query`, usually on port 443.",
-        [],
+        list_of(address(is_wildcard_allowed=True), may_be_single=True), [], needs_restart=True
     )
+    """DNS over HTTPS (RFC 8484) at `/dns-query`, usually on port 443."""
     quic_loc: tuple[Address, ...] = setting(
-        list_of(address(is_wildcard_allowed=True), may_be_single=True),
-        "DNS over QUIC (RFC 9250), usually on UDP port 853.",
-        [],
+        list_of(address(is_wildcard_allowed=True), may_be_single=True), [], needs_restart=True
     )
+    """DNS over QUIC (RFC 9250), usually on UDP port 853."""
     http3_loc: tuple[Address, ...] = setting(
-        list_of(address(is_wildcard_allowed=True), may_be_single=True),
-        "DNS over HTTP/3 at `/dns-query`, usually on UDP port 443.",
-        [],
+        list_of(address(is_wildcard_allowed=True), may_be_single=True), [], needs_restart=True
     )
+    """DNS over HTTP/3 at `/dns-query`, usually on UDP port 443."""
     kv_loc: tuple[Address, ...] = setting(
-        list_of(address(is_wildcard_allowed=True), may_be_single=True),
-        "The key-value protocol (TCP). Addresses other than loopback also need `access.kv`.",
-        [],
+        list_of(address(is_wildcard_allowed=True), may_be_single=True), [], needs_restart=True
     )
+    """The key-value protocol (TCP). Addresses other than loopback also need `access.kv`."""
     http_loc: tuple[Address, ...] = setting(
-        list_of(address(is_wildcard_allowed=True), may_be_single=True),
-        "The HTTP interface and the web page. Other machines must use HTTPS, on the same port.",
-        [],
+        list_of(address(is_wildcard_allowed=True), may_be_single=True), [], needs_restart=True
     )
+    """The HTTP interface and the web page. Other machines must use HTTPS, on the same port."""
     metrics_loc: tuple[Address, ...] = setting(
-        list_of(address(is_wildcard_allowed=True), may_be_single=True),
-        "Metrics and health checks, without authentication.",
-        [],
+        list_of(address(is_wildcard_allowed=True), may_be_single=True), [], needs_restart=True
     )
+    """Metrics and health checks, without authentication."""
     directadmin_loc: tuple[Address, ...] = setting(
-        list_of(address(is_wildcard_allowed=True), may_be_single=True),
-        "The interface for DirectAdmin servers (HTTP and HTTPS), usually on port 2222.",
-        [],
+        list_of(address(is_wildcard_allowed=True), may_be_single=True), [], needs_restart=True
     )
+    """The interface for DirectAdmin servers (HTTP and HTTPS), usually on port 2222."""
     source_addresses: tuple[str, ...] = setting(
-        list_of(source_address(), may_be_single=True),
-        "The IPv4 and IPv6 addresses from which the node sends NOTIFY, transfers zones and checks "
-        "other servers. `0.0.0.0` and `::` let the operating system choose. If you list no address "
-        "for IPv4 or for IPv6, the node first tries the address in `query_loc`.",
-        [],
+        list_of(source_address(), may_be_single=True), [], needs_restart=True
     )
-    data_dir: str | None = setting(
-        optional(file_path("a directory")), "Overrides the general `data_dir`.", None
-    )
-    role: str = setting(
-        choice("voter", "witness", "learner", "edge"),
-        "Only voters vote and count towards the majority. A witness is a voter that answers no DNS "
-        "and lets others lead. A learner keeps the Raft log but has no vote. An edge has neither "
-        "the log nor a vote. To make a learner a voter, change its role in its own configuration "
-        "and in the leader's. For any other change, remove the node and let it join again.",
-        "voter",
-    )
-    zone_files: tuple[ZoneFile, ...] = setting(
-        list_of(zone_file()),
-        "Zone files that this node loads when it starts and reads again on `RELOAD`.",
-        [],
-        is_live=True,
-    )
+    """The IPv4 and IPv6 addresses from which the node sends NOTIFY, transfers zones and checks
+    other servers. `0.0.0.0` and `::` let the operating system choose. If you list no address for
+    IPv4 or for IPv6, the node first tries the address in `query_loc`."""
+    data_dir: str | None = setting(optional(file_path("a directory")), None, needs_restart=True)
+    """Overrides the general `data_dir`."""
+    role: str = setting(choice("voter", "witness", "learner", "edge"), "voter", needs_restart=True)
+    """Only voters vote and count towards the majority. A witness is a voter that answers no DNS and
+    lets others lead. A learner keeps the Raft log but has no vote. An edge has neither the log nor
+    a vote. To make a learner a voter, change its role in its own configuration and in the leader's.
+    For any other change, remove the node and let it join again."""
+    zone_files: tuple[ZoneFile, ...] = setting(list_of(zone_file()), [])
+    """Zone files that this node loads when it starts and reads again on `RELOAD`."""
 
 
 def member_role(role: str) -> str:

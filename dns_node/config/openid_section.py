@@ -98,40 +98,23 @@ def _groups() -> Shape:
 class Provider:
     """`openid.provider`: the OpenID Connect provider and this cluster's client credentials."""
 
-    issuer: str = setting(_issuer(), "The provider's issuer URL.", is_live=True)
-    client_id: str = setting(
-        _exact("a client id"), "The client id registered with the provider.", is_live=True
-    )
-    password: str | None = setting(
-        optional(password()),
-        "The client secret. The cluster keeps it encrypted, and never shows it again.",
-        None,
-        is_live=True,
-    )
-    label: str | None = setting(
-        optional(text("a name", size_max=60)),
-        "The provider's name on the login page. The default is its host name.",
-        None,
-        is_live=True,
-    )
+    issuer: str = setting(_issuer())
+    """The provider's issuer URL."""
+    client_id: str = setting(_exact("a client id"))
+    """The client id registered with the provider."""
+    password: str | None = setting(optional(password()), None)
+    """The client secret. The cluster keeps it encrypted, and never shows it again."""
+    label: str | None = setting(optional(text("a name", size_max=60)), None)
+    """The provider's name on the login page. The default is its host name."""
     scopes: tuple[str, ...] = setting(
         list_of(_exact("a scope", re.compile(r'[,;"]'), 'Write a list: ["profile", "groups"].')),
-        "The scopes to ask for besides `openid`. Some providers need `groups` too.",
         ["profile"],
-        is_live=True,
     )
-    name_claim: str = setting(
-        _claim(),
-        "The claim that gives a person's account its name.",
-        "preferred_username",
-        is_live=True,
-    )
-    groups_claim: str = setting(
-        _claim(),
-        "The claim with a person's groups. Use dots for nested claims: `realm_access.roles`.",
-        "groups",
-        is_live=True,
-    )
+    """The scopes to ask for besides `openid`. Some providers need `groups` too."""
+    name_claim: str = setting(_claim(), "preferred_username")
+    """The claim that gives a person's account its name."""
+    groups_claim: str = setting(_claim(), "groups")
+    """The claim with a person's groups. Use dots for nested claims: `realm_access.roles`."""
 
     def __str__(self) -> str:
         """Describe the provider for logs, without the client secret."""
@@ -142,19 +125,11 @@ class Provider:
 class OpenIdSection:
     """`openid`: logins with OpenID Connect."""
 
-    provider: Provider | None = setting(
-        optional(section_shape(Provider)),
-        "The identity provider through which people log in with OpenID Connect.",
-        None,
-        is_live=True,
-    )
-    groups: dict[str, tuple[str, ...]] = setting(
-        _groups(),
-        "The roles or rules of each group of the provider. People in none of these groups are "
-        "refused.",
-        {},
-        is_live=True,
-    )
+    provider: Provider | None = setting(optional(section_shape(Provider)), None)
+    """The identity provider through which people log in with OpenID Connect."""
+    groups: dict[str, tuple[str, ...]] = setting(_groups(), {})
+    """The roles or rules of each group of the provider. People in none of these groups are
+    refused."""
 
     def find_ineffective(self) -> Iterator[Problem]:
         """Yield a warning if a provider is set but no group has a role, so that nobody can log

@@ -31,7 +31,7 @@ class Privacy(NamedTuple):
     own: frozenset[WireName] = frozenset()
     inherited: frozenset[WireName] = frozenset()
 
-    def with_rows(self, settings: Mapping[str, str | None]) -> "Privacy":
+    def with_rows(self, settings: Mapping[str, str | None]) -> Privacy:
         """Return the private names after the rows among *settings* have been written."""
         rows = {
             parse_name(name.removeprefix(PRIVATE_PREFIX)): value

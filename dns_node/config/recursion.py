@@ -108,45 +108,21 @@ def _success_rcode() -> Shape:
 class RouteSection:
     """One of `recursion.routes`."""
 
-    suffix: str = setting(
-        _route_suffix(),
-        "The route applies to this name and all names below it, or to the reverse names of this "
-        "network. `@NAME` stands for the domains of a set, and `@short-names` for names without a "
-        "dot.",
-        is_live=True,
-    )
-    servers: tuple[Upstream, ...] = setting(
-        list_of(upstream()),
-        "The servers to ask. Only the kind `recursive` has none.",
-        [],
-        is_live=True,
-    )
-    kind: str = setting(
-        choice("forward", "stub", "recursive"),
-        "`forward`: the servers are resolvers; `stub`: they are authoritative, and their "
-        "delegations are followed; `recursive`: the node starts at the root servers.",
-        "forward",
-        is_live=True,
-    )
-    tls: bool = setting(
-        boolean(),
-        "Use TLS (RFC 7858) for servers that are not URLs, by default on port 853.",
-        False,
-        is_live=True,
-    )
-    validation: bool = setting(
-        boolean(),
-        "Whether answers are validated (DNSSEC).",
-        True,
-        is_live=True,
-    )
-    aliases: bool = setting(
-        boolean(),
-        "Whether ALIAS records in public zones may publish the addresses that these servers give. "
-        "Everybody who can edit a public zone can then look up any name of the route.",
-        False,
-        is_live=True,
-    )
+    suffix: str = setting(_route_suffix())
+    """The route applies to this name and all names below it, or to the reverse names of this
+    network. `@NAME` stands for the domains of a set, and `@short-names` for names without a dot."""
+    servers: tuple[Upstream, ...] = setting(list_of(upstream()), [])
+    """The servers to ask. Only the kind `recursive` has none."""
+    kind: str = setting(choice("forward", "stub", "recursive"), "forward")
+    """`forward`: the servers are resolvers; `stub`: they are authoritative, and their delegations
+    are followed; `recursive`: the node starts at the root servers."""
+    tls: bool = setting(boolean(), False)
+    """Use TLS (RFC 7858) for servers that are not URLs, by default on port 853."""
+    validation: bool = setting(boolean(), True)
+    """Whether answers are validated (DNSSEC)."""
+    aliases: bool = setting(boolean(), False)
+    """Whether ALIAS records in public zones may publish the addresses that these servers give.
+    Everybody who can edit a public zone can then look up any name of the route."""
 
     @property
     def transport(self) -> Transport:
@@ -216,280 +192,135 @@ def _by_reverse_zone(
 class QuestionLimitsSection:
     """`recursion.limits`: the resources that clients' questions may use."""
 
-    questions: int = setting(
-        whole(1, 60_000), "Questions that one worker resolves at once.", 512, is_live=True
-    )
-    questions_per_client: int = setting(
-        whole(1, 60_000),
-        "Questions from one client that the node resolves at once, over all workers.", 200,
-        is_live=True,
-    )  # fmt: skip
-    questions_per_known_client: int = setting(
-        whole(1, 60_000),
-        "Questions resolved at once for a client that has proved its address with TCP or a cookie.",
-        2000,
-        is_live=True,
-    )
-    questions_per_name: int = setting(
-        whole(1, 60_000),
-        "Questions about one name and type that the node resolves at once, over all workers.",
-        100,
-        is_live=True,
-    )
-    negative_answers_per_s: int = setting(
-        whole(1, 1_000_000),
-        "Negative answers and failures that one client may cause per second in one zone. Above "
-        "that, it gets only cached answers for the zone. Of these, 100 or 2 %, whichever is more, "
-        "may be failures.",
-        5000,
-        is_live=True,
-    )
-    discard_ms: int = setting(
-        whole(100, 60_000, "milliseconds"),
-        "A slower answer over UDP is cached but not sent, since the client has retried or asked "
-        "elsewhere by then.",
-        1900,
-        is_live=True,
-    )
-    queries: int = setting(
-        whole(4, 200), "How many queries the resolver may send for one question.", 50, is_live=True
-    )
-    queries_per_alias: int | None = setting(
-        optional(whole(0, 20)),
-        "Additional queries for each alias (CNAME) that a question follows. The default is 6, or "
-        "0 if you have changed `queries`.",
-        None,
-        is_live=True,
-    )
-    received_kib: int = setting(
-        whole(4, 1024, "KiB"),
-        "How much data the resolver may receive for one question.",
-        64,
-        is_live=True,
-    )
-    time_ms: int = setting(
-        whole(500, 60_000, "milliseconds"),
-        "How long resolving one question may take.",
-        6000,
-        is_live=True,
-    )
+    questions: int = setting(whole(1, 60_000), 512)
+    """Questions that one worker resolves at once."""
+    questions_per_client: int = setting(whole(1, 60_000), 200)
+    """Questions from one client that the node resolves at once, over all workers."""
+    questions_per_known_client: int = setting(whole(1, 60_000), 2000)
+    """Questions resolved at once for a client that has proved its address with TCP or a cookie."""
+    questions_per_name: int = setting(whole(1, 60_000), 100)
+    """Questions about one name and type that the node resolves at once, over all workers."""
+    negative_answers_per_s: int = setting(whole(1, 1_000_000), 5000)
+    """Negative answers and failures that one client may cause per second in one zone. Above that,
+    it gets only cached answers for the zone. Of these, 100 or 2 %, whichever is more, may be
+    failures."""
+    discard_ms: int = setting(whole(100, 60_000, "milliseconds"), 1900)
+    """A slower answer over UDP is cached but not sent, since the client has retried or asked
+    elsewhere by then."""
+    queries: int = setting(whole(4, 200), 50)
+    """How many queries the resolver may send for one question."""
+    queries_per_alias: int | None = setting(optional(whole(0, 20)), None)
+    """Additional queries for each alias (CNAME) that a question follows. The default is 6, or 0 if
+    you have changed `queries`."""
+    received_kib: int = setting(whole(4, 1024, "KiB"), 64)
+    """How much data the resolver may receive for one question."""
+    time_ms: int = setting(whole(500, 60_000, "milliseconds"), 6000)
+    """How long resolving one question may take."""
 
 
 @dataclass(frozen=True, slots=True)
 class Cache:
     """`recursion.cache`: the caches of a node."""
 
-    messages_mib: int = setting(
-        whole(1, 1_048_576, "MiB"),
-        "Size of the cache of whole replies, which is divided among the workers. On the Python "
-        "data path, it also holds replies from zones.", 32,
-        is_live=True,
-    )  # fmt: skip
-    rrsets_mib: int = setting(
-        whole(1, 1_048_576, "MiB"),
-        "Size of the cache of RRsets, which all workers share.",
-        64,
-        is_live=True,
-    )
-    ttl_min_s: int = setting(
-        whole(0, 300, "seconds"), "Shorter TTLs are raised to this value.", 0, is_live=True
-    )
-    ttl_max_s: int = setting(
-        whole(1, TTL_S_MAX, "seconds"),
-        "Longer TTLs are lowered to this value.",
-        86_400,
-        is_live=True,
-    )
-    negative_ttl_max_s: int = setting(
-        whole(1, 86_400, "seconds"),
-        "The longest time to cache that a name or type does not exist (RFC 2308).",
-        3600,
-        is_live=True,
-    )
-    failure_ttl_s: int = setting(
-        whole(1, 300, "seconds"),
-        "How long the resolver waits before it retries a failed question (RFC 9520).",
-        5,
-        is_live=True,
-    )
-    stale_max_s: int = setting(
-        whole(0, 259_200, "seconds"),
-        "How long expired answers may be served while no server can be reached (RFC 8767). 0 "
-        "turns this off.",
-        86_400,
-        is_live=True,
-    )
-    prefetch: bool = setting(
-        boolean(),
-        "Refresh answers in use before they expire, so that clients don't wait.",
-        True,
-        is_live=True,
-    )
-    prefetch_uses: int = setting(
-        whole(1, 1_000_000),
-        "A cached answer is refreshed only after this many uses.",
-        1,
-        is_live=True,
-    )
-    prefetch_percent: int = setting(
-        whole(1, 90, "percent"),
-        "An answer is refreshed if it is used with at most this share of its TTL left.",
-        10,
-        is_live=True,
-    )
-    persistent: bool = setting(
-        boolean(),
-        "Save the cache in the data directory when the node stops, for the next start.",
-        True,
-        is_live=True,
-    )
+    messages_mib: int = setting(whole(1, 1_048_576, "MiB"), 32)
+    """Size of the cache of whole replies, which is divided among the workers. On the Python data
+    path, it also holds replies from zones."""
+    rrsets_mib: int = setting(whole(1, 1_048_576, "MiB"), 64)
+    """Size of the cache of RRsets, which all workers share."""
+    ttl_min_s: int = setting(whole(0, 300, "seconds"), 0)
+    """Shorter TTLs are raised to this value."""
+    ttl_max_s: int = setting(whole(1, TTL_S_MAX, "seconds"), 86_400)
+    """Longer TTLs are lowered to this value."""
+    negative_ttl_max_s: int = setting(whole(1, 86_400, "seconds"), 3600)
+    """The longest time to cache that a name or type does not exist (RFC 2308)."""
+    failure_ttl_s: int = setting(whole(1, 300, "seconds"), 5)
+    """How long the resolver waits before it retries a failed question (RFC 9520)."""
+    stale_max_s: int = setting(whole(0, 259_200, "seconds"), 86_400)
+    """How long expired answers may be served while no server can be reached (RFC 8767). 0 turns
+    this off."""
+    prefetch: bool = setting(boolean(), True)
+    """Refresh answers in use before they expire, so that clients don't wait."""
+    prefetch_uses: int = setting(whole(1, 1_000_000), 1)
+    """A cached answer is refreshed only after this many uses."""
+    prefetch_percent: int = setting(whole(1, 90, "percent"), 10)
+    """An answer is refreshed if it is used with at most this share of its TTL left."""
+    persistent: bool = setting(boolean(), True)
+    """Save the cache in the data directory when the node stops, for the next start."""
 
 
 @dataclass(frozen=True, slots=True)
 class RecursionSection:
     """`recursion`: how names are resolved for the clients in `access.recursion`."""
 
-    mode: str = setting(
-        choice("recursive", "forwarding", "parallel"),
-        "`recursive` starts at the root servers, `forwarding` asks the best upstream, and "
-        "`parallel` asks several and takes the first good answer.",
-        "recursive",
-        is_live=True,
-    )
-    upstreams: tuple[Upstream, ...] = setting(
-        list_of(upstream()),
-        "The resolvers for the modes `forwarding` and `parallel`: IP addresses, or URLs with "
-        "`https`, `tls`, `quic`, `tcp` or `udp`. Setting them turns forwarding on.",
-        [],
-        is_live=True,
-    )
-    reserve_upstreams: tuple[Upstream, ...] = setting(
-        list_of(upstream()),
-        "Resolvers that are asked only while all upstreams fail. Routes, and views with their own "
-        "upstreams, don't use them.",
-        [],
-        is_live=True,
-    )
-    bootstrap: tuple[Upstream, ...] = setting(
-        list_of(bootstrap_server()),
-        "These resolvers look up the host names in upstreams and routes. Without any, the node "
-        "asks the machine's other resolvers, then the root servers.",
-        [],
-        is_live=True,
-    )
-    upstream_tls: bool = setting(
-        boolean(),
-        "Use TLS (RFC 7858) for upstreams that are not URLs, by default on port 853. Those with a "
-        "name after `#`, or with port 853, always use it.",
-        False,
-        is_live=True,
-    )
-    parallel_upstreams: int = setting(
-        whole(1, 16), "How many upstreams the mode `parallel` asks at once.", 3, is_live=True
-    )
-    fallback: bool = setting(
-        boolean(),
-        "Resolve from the root when no upstream answers within 1.5 seconds. These queries are not "
-        "encrypted, and bypass an upstream's filter.",
-        False,
-        is_live=True,
-    )
-    success_rcodes: tuple[int, ...] = setting(
-        list_of(_success_rcode(), least=1),
-        "The rcodes that count as a good answer in the mode `parallel`: 0 (NOERROR), 3 (NXDOMAIN) "
-        "or both.",
-        [0, 3],
-        is_live=True,
-    )
-    routes: tuple[RouteSection, ...] = setting(
-        route_list(),
-        "Send the queries for certain domains to other servers.",
-        [],
-        is_live=True,
-    )
-    published_names: tuple[str, ...] = setting(
-        list_of(domain_name()),
-        "Single names whose addresses ALIAS records in public zones may publish, although their "
-        "route does not have `aliases`.",
-        [],
-        is_live=True,
-    )
-    root_hints: tuple[Hint, ...] | None = setting(
-        optional(hints_file()),
-        "The root servers to start with. The default is the public root servers.",
-        None,
-        is_live=True,
-    )
-    local_name_servers: tuple[str, ...] = setting(
-        list_of(network()),
-        "Addresses of this machine, such as 127.53.0.0/24, that delegations may lead to. Otherwise "
-        "the resolver skips name servers at loopback and link-local addresses, and at the node's "
-        "own addresses. Servers in `upstreams`, `routes` and `root_hints` need no entry here.",
-        [],
-        is_live=True,
-    )
-    ipv4: bool = setting(boolean(), "Query other servers over IPv4.", True, is_live=True)
-    ipv6: bool = setting(boolean(), "Query other servers over IPv6.", True, is_live=True)
-    qname_minimisation: bool = setting(
-        boolean(),
-        "Tell each server only as much of a name as it needs (RFC 9156).",
-        True,
-        is_live=True,
-    )
-    mixed_case: bool = setting(
-        boolean(),
-        "Send names in random upper and lower case, which the reply must repeat. This makes "
-        "forgery harder.",
-        True,
-        is_live=True,
-    )
-    cookies: bool = setting(
-        boolean(),
-        "Send DNS cookies (RFC 7873), which make forged replies harder.",
-        True,
-        is_live=True,
-    )
-    validation: bool = setting(
-        boolean(), "Check DNSSEC signatures, and reject forged answers.", True, is_live=True
-    )
-    aggressive_nsec: bool = setting(
-        boolean(),
-        "Use validated NSEC and NSEC3 records in the cache to answer other questions that they "
-        "cover (RFC 8198).",
-        True,
-        is_live=True,
-    )
-    trust_anchors: tuple[Anchor, ...] | None = setting(
-        optional(anchors_file()),
-        "The trust anchors for validation. The default is the anchors of the DNS root zone.",
-        None,
-        is_live=True,
-    )
-    negative_trust_anchors: tuple[str, ...] = setting(
-        _suffix_list(),
-        "Answers for these names and all names below them, or for the reverse names of these "
-        "networks, are not validated (RFC 7646).",
-        [],
-        is_live=True,
-    )
+    mode: str = setting(choice("recursive", "forwarding", "parallel"), "recursive")
+    """`recursive` starts at the root servers, `forwarding` asks the best upstream, and `parallel`
+    asks several and takes the first good answer."""
+    upstreams: tuple[Upstream, ...] = setting(list_of(upstream()), [])
+    """The resolvers for the modes `forwarding` and `parallel`: IP addresses, or URLs with `https`,
+    `tls`, `quic`, `tcp` or `udp`. Setting them turns forwarding on."""
+    reserve_upstreams: tuple[Upstream, ...] = setting(list_of(upstream()), [])
+    """Resolvers that are asked only while all upstreams fail. Routes, and views with their own
+    upstreams, don't use them."""
+    bootstrap: tuple[Upstream, ...] = setting(list_of(bootstrap_server()), [])
+    """These resolvers look up the host names in upstreams and routes. Without any, the node asks
+    the machine's other resolvers, then the root servers."""
+    upstream_tls: bool = setting(boolean(), False)
+    """Use TLS (RFC 7858) for upstreams that are not URLs, by default on port 853. Those with a name
+    after `#`, or with port 853, always use it."""
+    parallel_upstreams: int = setting(whole(1, 16), 3)
+    """How many upstreams the mode `parallel` asks at once."""
+    fallback: bool = setting(boolean(), False)
+    """Resolve from the root when no upstream answers within 1.5 seconds. These queries are not
+    encrypted, and bypass an upstream's filter."""
+    success_rcodes: tuple[int, ...] = setting(list_of(_success_rcode(), least=1), [0, 3])
+    """The rcodes that count as a good answer in the mode `parallel`: 0 (NOERROR), 3 (NXDOMAIN) or
+    both."""
+    routes: tuple[RouteSection, ...] = setting(route_list(), [])
+    """Send the queries for certain domains to other servers."""
+    published_names: tuple[str, ...] = setting(list_of(domain_name()), [])
+    """Single names whose addresses ALIAS records in public zones may publish, although their route
+    does not have `aliases`."""
+    root_hints: tuple[Hint, ...] | None = setting(optional(hints_file()), None)
+    """The root servers to start with. The default is the public root servers."""
+    local_name_servers: tuple[str, ...] = setting(list_of(network()), [])
+    """Addresses of this machine, such as 127.53.0.0/24, that delegations may lead to. Otherwise the
+    resolver skips name servers at loopback and link-local addresses, and at the node's own
+    addresses. Servers in `upstreams`, `routes` and `root_hints` need no entry here."""
+    ipv4: bool = setting(boolean(), True)
+    """Query other servers over IPv4."""
+    ipv6: bool = setting(boolean(), True)
+    """Query other servers over IPv6."""
+    qname_minimisation: bool = setting(boolean(), True)
+    """Tell each server only as much of a name as it needs (RFC 9156)."""
+    mixed_case: bool = setting(boolean(), True)
+    """Send names in random upper and lower case, which the reply must repeat. This makes forgery
+    harder."""
+    cookies: bool = setting(boolean(), True)
+    """Send DNS cookies (RFC 7873), which make forged replies harder."""
+    validation: bool = setting(boolean(), True)
+    """Check DNSSEC signatures, and reject forged answers."""
+    aggressive_nsec: bool = setting(boolean(), True)
+    """Use validated NSEC and NSEC3 records in the cache to answer other questions that they cover
+    (RFC 8198)."""
+    trust_anchors: tuple[Anchor, ...] | None = setting(optional(anchors_file()), None)
+    """The trust anchors for validation. The default is the anchors of the DNS root zone."""
+    negative_trust_anchors: tuple[str, ...] = setting(_suffix_list(), [])
+    """Answers for these names and all names below them, or for the reverse names of these networks,
+    are not validated (RFC 7646)."""
     time_servers: tuple[str, ...] = setting(
-        list_of(plain_name(domain_name())),
-        "Time servers whose names are resolved even if the dates of signatures or certificates "
-        "seem wrong, so that the machine can set its clock. An entry includes all names below it. "
-        "The servers in the machine's NTP configuration need no entry.",
-        ["pool.ntp.org", "ntp.ubuntu.com"],
-        is_live=True,
+        list_of(plain_name(domain_name())), ["pool.ntp.org", "ntp.ubuntu.com"]
     )
-    limits: QuestionLimitsSection = setting(
-        section_shape(QuestionLimitsSection), "How much the questions of clients may cost.", {}
-    )
-    cache: Cache = setting(section_shape(Cache), "The caches of the node.", {})
-    shared_cache: SharedCacheSection = setting(
-        section_shape(SharedCacheSection), "A cache that workers of all nodes share.", {}
-    )
-    policy: PolicySection = setting(
-        policy_shape(), "Names and addresses whose answers are changed.", {}
-    )
+    """Time servers whose names are resolved even if the dates of signatures or certificates seem
+    wrong, so that the machine can set its clock. An entry includes all names below it. The servers
+    in the machine's NTP configuration need no entry."""
+    limits: QuestionLimitsSection = setting(section_shape(QuestionLimitsSection), {})
+    """How much the questions of clients may cost."""
+    cache: Cache = setting(section_shape(Cache), {})
+    """The caches of the node."""
+    shared_cache: SharedCacheSection = setting(section_shape(SharedCacheSection), {})
+    """A cache that workers of all nodes share."""
+    policy: PolicySection = setting(policy_shape(), {})
+    """Names and addresses whose answers are changed."""
 
     @property
     def upstream_transport(self) -> Transport:

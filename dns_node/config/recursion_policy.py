@@ -82,57 +82,28 @@ class PolicyZoneSection:
     """One of `recursion.policy.zones`: a response policy zone (RPZ).  It comes from a file, from
     primaries, or is a zone of this cluster."""
 
-    name: str = setting(
-        plain_name(domain_name()),
-        "The name of the zone. If you give neither `file` nor `primaries`, the cluster's own zone "
-        "of this name is used.",
-        is_live=True,
-    )
-    file: str | None = setting(
-        optional(file_path("a zone file")),
-        "The zone file; read again whenever it changes.",
-        None,
-        is_live=True,
-    )
-    primaries: tuple[Upstream, ...] = setting(
-        list_of(server_address()),
-        "The servers to transfer the zone from (AXFR, then IXFR); the first that answers is used.",
-        [],
-        is_live=True,
-    )
-    tsig_key: str | None = setting(
-        optional(file_path("a key file")),
-        "The file with the TSIG key for transfers, in the format of `tsig-keygen`.",
-        None,
-        is_live=True,
-    )
-    refresh_max_s: int = setting(
-        whole(1, 86_400, "seconds"),
-        "The longest time between two checks for a new version; the SOA may ask for a shorter one.",
-        3600,
-        is_live=True,
-    )
-    wide_rules: bool = setting(
-        boolean(),
-        "Whether a zone from primary servers, or a block list in `file`, may have rules for "
-        "everything (`*`), for a top-level domain (`com`) or for another public suffix (`co.uk`). "
-        "Otherwise they are left out.",
-        False,
-        is_live=True,
-    )
+    name: str = setting(plain_name(domain_name()))
+    """The name of the zone. If you give neither `file` nor `primaries`, the cluster's own zone of
+    this name is used."""
+    file: str | None = setting(optional(file_path("a zone file")), None)
+    """The zone file; read again whenever it changes."""
+    primaries: tuple[Upstream, ...] = setting(list_of(server_address()), [])
+    """The servers to transfer the zone from (AXFR, then IXFR); the first that answers is used."""
+    tsig_key: str | None = setting(optional(file_path("a key file")), None)
+    """The file with the TSIG key for transfers, in the format of `tsig-keygen`."""
+    refresh_max_s: int = setting(whole(1, 86_400, "seconds"), 3600)
+    """The longest time between two checks for a new version; the SOA may ask for a shorter one."""
+    wide_rules: bool = setting(boolean(), False)
+    """Whether a zone from primary servers, or a block list in `file`, may have rules for everything
+    (`*`), for a top-level domain (`com`) or for another public suffix (`co.uk`). Otherwise they are
+    left out."""
     action: str = setting(
-        choice("given", "nxdomain", "nodata", "passthru", "drop", "tcp-only", "watch"),
-        "`given` follows each rule, `watch` only counts matches, and any other value replaces the "
-        "action of every rule.",
-        "given",
-        is_live=True,
+        choice("given", "nxdomain", "nodata", "passthru", "drop", "tcp-only", "watch"), "given"
     )
-    ttl_max_s: int = setting(
-        whole(0, 86_400, "seconds"),
-        "The longest TTL of records that its rules put into answers.",
-        300,
-        is_live=True,
-    )
+    """`given` follows each rule, `watch` only counts matches, and any other value replaces the
+    action of every rule."""
+    ttl_max_s: int = setting(whole(0, 86_400, "seconds"), 300)
+    """The longest TTL of records that its rules put into answers."""
 
 
 def policy_zone() -> Shape:
@@ -163,182 +134,76 @@ def policy_zone() -> Shape:
 class PolicySection:
     """`recursion.policy`: names and addresses whose answers are changed."""
 
-    special_names: bool = setting(
-        boolean(),
-        "The node itself answers for special-use names (localhost, test, onion, …) and locally "
-        "served zones (10.in-addr.arpa, home.arpa, …). See RFC 6303 and RFC 6761.",
-        True,
-        is_live=True,
-    )
-    resolved_special_names: tuple[str, ...] = setting(
-        list_of(whole_domain()),
-        "These special-use names, and all names below them, are resolved like any other.",
-        [],
-        is_live=True,
-    )
-    resolve_short_names: bool = setting(
-        boolean(),
-        "Look up the addresses of names without a dot on the Internet. Otherwise they get "
-        "NXDOMAIN, unless a zone, local name or route answers.",
-        True,
-        is_live=True,
-    )
-    rebinding_protection: bool = setting(
-        boolean(),
-        "Remove addresses in `private_networks` from resolved answers, so that names on the "
-        "Internet can't lead to internal hosts.",
-        False,
-        is_live=True,
-    )
-    private_networks: tuple[str, ...] = setting(
-        list_of(network()),
-        "The networks that rebinding protection treats as internal.",
-        PRIVATE_NETWORKS,
-        is_live=True,
-    )
-    private_names: tuple[str, ...] = setting(
-        list_of(whole_domain()),
-        "Rebinding protection skips these names, all names below them, and names with a route.",
-        [],
-        is_live=True,
-    )
-    dns64: Networks = setting(
-        list_of(dns64_prefix()),
-        "Names with only IPv4 addresses get IPv6 addresses in these prefixes (RFC 6147), in the "
-        "cluster's zones too. Only clients in `access.recursion` get them.",
-        [],
-        is_live=True,
-    )
-    zones: tuple[PolicyZoneSection, ...] = setting(
-        list_of(policy_zone()),
-        "Response policy zones (RPZ). The first one with a matching rule decides.",
-        [],
-        is_live=True,
-    )
-    block_lists: tuple[str, ...] = setting(
-        list_of(block_list()),
-        "Lists of names to block: web addresses, or policy zones of the cluster.",
-        [],
-        is_live=True,
-    )
-    block_lists_refresh_s: int = setting(
-        whole(60, 7 * 86_400, "seconds"),
-        "The time between two downloads of each list.",
-        86_400,
-        is_live=True,
-    )
-    allowed_names: tuple[str, ...] = setting(
-        list_of(allowed_name()),
-        "Exceptions to the rules for all clients, with all names below them. An entry that ends in "
-        "`lift-own-rules` also lifts the schedules, services and lists of views and devices.",
-        [],
-        is_live=True,
-    )
-    allow_lists: tuple[str, ...] = setting(
-        list_of(allow_list()),
-        "The URLs of exceptions to the lists for all clients, in the formats of block lists.",
-        [],
-        is_live=True,
-    )
-    blocked_names: tuple[str, ...] = setting(
-        list_of(blocked_name()),
-        "Names that are blocked for all clients, with all names below them. If a name also matches "
-        "`allowed_names`, the more specific entry decides.",
-        [],
-        is_live=True,
-    )
-    disabled_lists: tuple[str, ...] = setting(
-        list_of(block_list()),
-        "Block lists and allow lists that are switched off. If a list is for all clients, views "
-        "and devices keep their own subscriptions to it.",
-        [],
-        is_live=True,
-    )
-    blocked_services: tuple[str, ...] = setting(
-        list_of(service_id()),
-        "Services that are blocked for all clients, by their ids in `services_url`.",
-        [],
-        is_live=True,
-    )
-    services_url: str | None = setting(
-        optional(services_source()),
-        "The URL of the list of services that can be blocked. The default is AdGuard's, loaded "
-        "only while a service is blocked.",
-        None,
-        is_live=True,
-    )
+    special_names: bool = setting(boolean(), True)
+    """The node itself answers for special-use names (localhost, test, onion, …) and locally served
+    zones (10.in-addr.arpa, home.arpa, …). See RFC 6303 and RFC 6761."""
+    resolved_special_names: tuple[str, ...] = setting(list_of(whole_domain()), [])
+    """These special-use names, and all names below them, are resolved like any other."""
+    resolve_short_names: bool = setting(boolean(), True)
+    """Look up the addresses of names without a dot on the Internet. Otherwise they get NXDOMAIN,
+    unless a zone, local name or route answers."""
+    rebinding_protection: bool = setting(boolean(), False)
+    """Remove addresses in `private_networks` from resolved answers, so that names on the Internet
+    can't lead to internal hosts."""
+    private_networks: tuple[str, ...] = setting(list_of(network()), PRIVATE_NETWORKS)
+    """The networks that rebinding protection treats as internal."""
+    private_names: tuple[str, ...] = setting(list_of(whole_domain()), [])
+    """Rebinding protection skips these names, all names below them, and names with a route."""
+    dns64: Networks = setting(list_of(dns64_prefix()), [])
+    """Names with only IPv4 addresses get IPv6 addresses in these prefixes (RFC 6147), in the
+    cluster's zones too. Only clients in `access.recursion` get them."""
+    zones: tuple[PolicyZoneSection, ...] = setting(list_of(policy_zone()), [])
+    """Response policy zones (RPZ). The first one with a matching rule decides."""
+    block_lists: tuple[str, ...] = setting(list_of(block_list()), [])
+    """Lists of names to block: web addresses, or policy zones of the cluster."""
+    block_lists_refresh_s: int = setting(whole(60, 7 * 86_400, "seconds"), 86_400)
+    """The time between two downloads of each list."""
+    allowed_names: tuple[str, ...] = setting(list_of(allowed_name()), [])
+    """Exceptions to the rules for all clients, with all names below them. An entry that ends in
+    `lift-own-rules` also lifts the schedules, services and lists of views and devices."""
+    allow_lists: tuple[str, ...] = setting(list_of(allow_list()), [])
+    """The URLs of exceptions to the lists for all clients, in the formats of block lists."""
+    blocked_names: tuple[str, ...] = setting(list_of(blocked_name()), [])
+    """Names that are blocked for all clients, with all names below them. If a name also matches
+    `allowed_names`, the more specific entry decides."""
+    disabled_lists: tuple[str, ...] = setting(list_of(block_list()), [])
+    """Block lists and allow lists that are switched off. If a list is for all clients, views and
+    devices keep their own subscriptions to it."""
+    blocked_services: tuple[str, ...] = setting(list_of(service_id()), [])
+    """Services that are blocked for all clients, by their ids in `services_url`."""
+    services_url: str | None = setting(optional(services_source()), None)
+    """The URL of the list of services that can be blocked. The default is AdGuard's, loaded only
+    while a service is blocked."""
     blocking_mode: str = setting(
-        choice("nxdomain", "nodata", "null", "refused", "address"),
-        "The answer for a blocked name: `null` gives 0.0.0.0 or ::, and `address` gives "
-        "`blocking_addresses`. It does not apply to `recursion.policy.zones`.",
-        "nxdomain",
-        is_live=True,
+        choice("nxdomain", "nodata", "null", "refused", "address"), "nxdomain"
     )
-    blocking_addresses: tuple[str, ...] = setting(
-        list_of(_blocking_address()),
-        "Blocked names get these addresses in the blocking mode `address`.",
-        [],
-        is_live=True,
-    )
+    """The answer for a blocked name: `null` gives 0.0.0.0 or ::, and `address` gives
+    `blocking_addresses`. It does not apply to `recursion.policy.zones`."""
+    blocking_addresses: tuple[str, ...] = setting(list_of(_blocking_address()), [])
+    """Blocked names get these addresses in the blocking mode `address`."""
     temporary_rules: tuple[TemporaryRule, ...] = temporary_rules_setting()
-    paused_until: str | None = setting(
-        optional(instant()),
-        "Until this time, block lists and `blocked_names` block nothing, in any view. Schedules, "
-        "safe search and `zones` stay in force.",
-        None,
-        is_live=True,
-    )
-    pause_keeps_own_rules: bool | None = setting(
-        optional(boolean()),
-        "If this is false, a pause also lifts the rules of views and devices.",
-        None,
-        is_live=True,
-    )
-    filter_aaaa: bool = setting(
-        boolean(),
-        "Remove AAAA records from all resolved answers, so that clients use IPv4.",
-        False,
-        is_live=True,
-    )
-    filter_aaaa_names: tuple[str, ...] = setting(
-        list_of(whole_domain()),
-        "Resolved answers for these domains have no AAAA records.",
-        [],
-        is_live=True,
-    )
-    safe_search: bool = setting(
-        boolean(),
-        "Make search engines and YouTube hide adult content.",
-        False,
-        is_live=True,
-    )
-    safe_search_youtube: bool = setting(
-        boolean(),
-        "With safe search, also turn on YouTube's restricted mode.",
-        True,
-        is_live=True,
-    )
-    canary_domains: bool = setting(
-        boolean(),
-        "Tell clients with blocking not to bypass the resolver through Firefox's DNS over HTTPS "
-        "or iCloud Private Relay.",
-        True,
-        is_live=True,
-    )
-    time_zone: str | None = setting(
-        optional(time_zone()),
-        "Schedules follow this time zone, such as `Europe/Oslo`. The first schedule sets it to the "
-        "machine's time zone.",
-        None,
-        is_live=True,
-    )
-    rewrite_signed: bool = setting(
-        boolean(),
-        "Apply block lists and policy zones even if a client asks for signatures (DO). Otherwise "
-        "any client can reach blocked names in signed zones.",
-        True,
-        is_live=True,
-    )
+    paused_until: str | None = setting(optional(instant()), None)
+    """Until this time, block lists and `blocked_names` block nothing, in any view. Schedules, safe
+    search and `zones` stay in force."""
+    pause_keeps_own_rules: bool | None = setting(optional(boolean()), None)
+    """If this is false, a pause also lifts the rules of views and devices."""
+    filter_aaaa: bool = setting(boolean(), False)
+    """Remove AAAA records from all resolved answers, so that clients use IPv4."""
+    filter_aaaa_names: tuple[str, ...] = setting(list_of(whole_domain()), [])
+    """Resolved answers for these domains have no AAAA records."""
+    safe_search: bool = setting(boolean(), False)
+    """Make search engines and YouTube hide adult content."""
+    safe_search_youtube: bool = setting(boolean(), True)
+    """With safe search, also turn on YouTube's restricted mode."""
+    canary_domains: bool = setting(boolean(), True)
+    """Tell clients with blocking not to bypass the resolver through Firefox's DNS over HTTPS or
+    iCloud Private Relay."""
+    time_zone: str | None = setting(optional(time_zone()), None)
+    """Schedules follow this time zone, such as `Europe/Oslo`. The first schedule sets it to the
+    machine's time zone."""
+    rewrite_signed: bool = setting(boolean(), True)
+    """Apply block lists and policy zones even if a client asks for signatures (DO). Otherwise any
+    client can reach blocked names in signed zones."""
 
     def has_common_list(self, entry: str) -> bool:
         """Return whether *entry* is among the block lists or allow lists for all clients."""

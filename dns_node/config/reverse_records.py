@@ -52,16 +52,11 @@ def _read_zone(value: Any, path: str, reading: ParseContext) -> Any:
 class FollowedZone:
     """One of `reverse_records`."""
 
-    zone: str = setting(
-        Shape("the name of a zone", _read_zone), "The zone with the addresses.", is_live=True
-    )
-    networks: tuple[str, ...] = setting(
-        list_of(network()),
-        "Only addresses in these networks get PTR records, whoever may change the zone. If the "
-        "list is empty, all addresses do, unless their author may not set the PTR record.",
-        [],
-        is_live=True,
-    )
+    zone: str = setting(Shape("the name of a zone", _read_zone))
+    """The zone with the addresses."""
+    networks: tuple[str, ...] = setting(list_of(network()), [])
+    """Only addresses in these networks get PTR records, whoever may change the zone. If the list is
+    empty, all addresses do, unless their author may not set the PTR record."""
 
 
 def _zone_list() -> Shape:
@@ -82,7 +77,7 @@ def _zone_list() -> Shape:
 REVERSE_RECORDS: Final = ClusterSetting(
     "reverse_records",
     _zone_list(),
-    "The cluster keeps PTR records for the A and AAAA records in these zones.",
+    lambda: "The cluster keeps PTR records for the A and AAAA records in these zones.",
     [],
 )
 

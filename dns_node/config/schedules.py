@@ -83,21 +83,45 @@ def _time_of_day() -> Shape:
 
 PERIOD_KEYS: Final[dict[str, Field[Any]]] = {
     "days": setting(
-        list_of(choice(*DAYS), least=1), "The days on which the period begins.", list(DAYS)
+        list_of(choice(*DAYS), least=1),
+        list(DAYS),
+        needs_restart=True,
+        document="The days on which the period begins.",
     ),
-    "from": setting(_time_of_day(), "The start of the period, in `recursion.policy.time_zone`."),
-    "to": setting(_time_of_day(), "The end of the period, which may be on the next day."),
-    "block_lists": setting(list_of(block_list()), "Block lists that apply during the period.", []),
+    "from": setting(
+        _time_of_day(),
+        needs_restart=True,
+        document="The start of the period, in `recursion.policy.time_zone`.",
+    ),
+    "to": setting(
+        _time_of_day(),
+        needs_restart=True,
+        document="The end of the period, which may be on the next day.",
+    ),
+    "block_lists": setting(
+        list_of(block_list()),
+        [],
+        needs_restart=True,
+        document="Block lists that apply during the period.",
+    ),
     "block_all": setting(
         boolean(),
-        "Whether all names are blocked, except allowed names. Use this instead of `block_lists`.",
         False,
+        needs_restart=True,
+        document="Whether all names are blocked, except allowed names. Use this instead "
+        "of `block_lists`.",
     ),
     "blocked_names": setting(
-        list_of(blocked_name()), "Names that are blocked during the period.", []
+        list_of(blocked_name()),
+        [],
+        needs_restart=True,
+        document="Names that are blocked during the period.",
     ),
     "blocked_services": setting(
-        list_of(service_id()), "Services that are blocked during the period.", []
+        list_of(service_id()),
+        [],
+        needs_restart=True,
+        document="Services that are blocked during the period.",
     ),
 }
 """The keys of a period. They are not the fields of `Period`, because `from` is a keyword."""
@@ -158,7 +182,7 @@ def instant() -> Shape:
     def read(value: Any, path: str, reading: ParseContext) -> Any:
         try:
             parse_instant(value)
-        except (TypeError, ValueError, OverflowError):
+        except TypeError, ValueError, OverflowError:
             return reading.refuse(path, f"expected {expected}, found {shown_json(value)}.")
         return value
 

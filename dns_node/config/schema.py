@@ -1,8 +1,9 @@
 """The keys of the configuration: types, defaults and documentation, in one place.
 
 Only `load.load` (or `load.parse_settings`, from a dictionary) fills the sections.  Each field
-is declared with `setting`, with its default as it would appear in the file.  Paths in a filled
-section are absolute.  ``docs/reference/configuration.md`` is generated from this file.
+is declared with `setting`, with its default as it would appear in the file, and documented by the
+string below it.  Paths in a filled section are absolute.
+``docs/reference/configuration.md`` is generated from this file.
 """
 
 from collections.abc import Iterator
@@ -64,80 +65,38 @@ SECOND_MAX = 2**31 - 1
 class AutoZones:
     """`auto_zones`: the zone that is created when an added name has no enclosing zone."""
 
-    enabled: bool = setting(
-        boolean(),
-        "Create a zone when a new record belongs to none.",
-        True,
-        is_live=True,
-    )
-    name_servers: tuple[str, ...] = setting(
-        list_of(name_server(), least=1),
-        "The NS records of new zones; the first is also the SOA's MNAME. `{zone}` stands for the "
-        "zone's name. The default, localhost, applies only while all nodes listen on loopback "
-        "alone.",
-        ["localhost."],
-        is_live=True,
-    )
-    rname: str = setting(
-        mailbox(),
-        "The e-mail address in a new zone's SOA record (RNAME), with `@` or as a domain name.",
-        "hostmaster.{zone}",
-        is_live=True,
-    )
-    ttl_s: int = setting(
-        whole(0, SECOND_MAX, "seconds"),
-        "How long resolvers may cache a new zone's SOA and NS records.",
-        3600,
-        is_live=True,
-    )
-    negative_ttl_s: int = setting(
-        whole(0, SECOND_MAX, "seconds"),
-        "How long resolvers may cache that a name does not exist (RFC 2308).",
-        300,
-        is_live=True,
-    )
-    refresh_s: int = setting(
-        whole(1, SECOND_MAX, "seconds"),
-        "How often secondary servers check a new zone for changes (SOA REFRESH).",
-        3600,
-        is_live=True,
-    )
-    retry_s: int = setting(
-        whole(1, SECOND_MAX, "seconds"),
-        "How long secondary servers wait after a failed check (SOA RETRY).",
-        600,
-        is_live=True,
-    )
-    expire_s: int = setting(
-        whole(1, SECOND_MAX, "seconds"),
-        "How long secondary servers keep answering without a successful check (SOA EXPIRE).",
-        1_209_600,
-        is_live=True,
-    )
+    enabled: bool = setting(boolean(), True)
+    """Create a zone when a new record belongs to none."""
+    name_servers: tuple[str, ...] = setting(list_of(name_server(), least=1), ["localhost."])
+    """The NS records of new zones; the first is also the SOA's MNAME. `{zone}` stands for the
+    zone's name. The default, localhost, applies only while all nodes listen on loopback alone."""
+    rname: str = setting(mailbox(), "hostmaster.{zone}")
+    """The e-mail address in a new zone's SOA record (RNAME), with `@` or as a domain name."""
+    ttl_s: int = setting(whole(0, SECOND_MAX, "seconds"), 3600)
+    """How long resolvers may cache a new zone's SOA and NS records."""
+    negative_ttl_s: int = setting(whole(0, SECOND_MAX, "seconds"), 300)
+    """How long resolvers may cache that a name does not exist (RFC 2308)."""
+    refresh_s: int = setting(whole(1, SECOND_MAX, "seconds"), 3600)
+    """How often secondary servers check a new zone for changes (SOA REFRESH)."""
+    retry_s: int = setting(whole(1, SECOND_MAX, "seconds"), 600)
+    """How long secondary servers wait after a failed check (SOA RETRY)."""
+    expire_s: int = setting(whole(1, SECOND_MAX, "seconds"), 1_209_600)
+    """How long secondary servers keep answering without a successful check (SOA EXPIRE)."""
 
 
 @dataclass(frozen=True, slots=True)
 class Kv:
     """`kv`: limits of the `kv` text protocol."""
 
-    connections: int = setting(
-        whole(1, 65535), "How many connections may be open at once.", 128, is_live=True
-    )
-    idle_s: int = setting(
-        whole(1, 3600, "seconds"),
-            "A connection whose request takes longer than this to arrive is closed.", 10,
-        is_live=True,
-    )  # fmt: skip
-    value_size_octets_max: int = setting(
-        whole(1, 1_048_576, "octets"), "The maximum size of a key and its value together.", 65536,
-        is_live=True,
-    )  # fmt: skip
-    size_max_mib: int = setting(
-        whole(1, 1_048_576, "MiB"),
-        "The maximum total size of all keys, values and comments. Accounts that may not set every"
-        " key can fill half of it.", 64,
-        is_live=True,
-    )  # fmt: skip
+    connections: int = setting(whole(1, 65535), 128)
+    """How many connections may be open at once."""
+    idle_s: int = setting(whole(1, 3600, "seconds"), 10)
+    """A connection whose request takes longer than this to arrive is closed."""
+    value_size_octets_max: int = setting(whole(1, 1_048_576, "octets"), 65536)
+    """The maximum size of a key and its value together."""
+    size_max_mib: int = setting(whole(1, 1_048_576, "MiB"), 64)
+    """The maximum total size of all keys, values and comments. Accounts that may not set every key
+    can fill half of it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -146,16 +105,13 @@ class History:
     regardless of age, unless they exceed `size_max_mib`. But large changes among them, such as
     uploads and deleted zones, can't be undone after `age_max_h`."""
 
-    age_max_h: int = setting(whole(1, 876_000, "hours"), "How long the history is kept.", 2160)
-    rows_max: int = setting(
-        whole(1000, 2**31 - 1), "How many revisions the history keeps.", 1_000_000
-    )
-    size_max_mib: int = setting(
-        whole(1, 1_048_576, "MiB"),
-        "The maximum disk space for the history, capped at a quarter of the file system. Changes "
-        "that affect only the key-value store may use a quarter of this space.",
-        1024,
-    )
+    age_max_h: int = setting(whole(1, 876_000, "hours"), 2160, needs_restart=True)
+    """How long the history is kept."""
+    rows_max: int = setting(whole(1000, 2**31 - 1), 1_000_000, needs_restart=True)
+    """How many revisions the history keeps."""
+    size_max_mib: int = setting(whole(1, 1_048_576, "MiB"), 1024, needs_restart=True)
+    """The maximum disk space for the history, capped at a quarter of the file system. Changes that
+    affect only the key-value store may use a quarter of this space."""
 
 
 def _auto_zones() -> Shape:
@@ -171,152 +127,93 @@ def _auto_zones() -> Shape:
 class General:
     """The top-level keys other than `nodes`: the settings that all nodes share."""
 
-    workers: int = setting(
-        whole(0, 256),
-        "How many processes answer DNS. 0 means one per usable processor core, or fewer if memory "
-        "is short. More than that may need a restart.",
-        0,
-        is_live=True,
-    )
+    workers: int = setting(whole(0, 256), 0)
+    """How many processes answer DNS. 0 means one per usable processor core, or fewer if memory is
+    short. More than that may need a restart."""
     data_dir: str = setting(
-        file_path("a directory", is_per_node=True),
-        "The directory for a node's records and log.",
-        "data/node-{id}",
+        file_path("a directory", is_per_node=True), "data/node-{id}", needs_restart=True
     )
-    zone_files: tuple[ZoneFile, ...] = setting(
-        list_of(zone_file()),
-        "Zone files that every node loads when it starts and reads again on `RELOAD`.",
-        [],
-        is_live=True,
-    )
-    zone_dir: str | None = setting(
-        optional(file_path("a directory")),
-        "The directory from which `$INCLUDE` may read files. The default is the zone file's "
-        "directory.",
-        None,
-        is_live=True,
-    )
-    auto_zones: AutoZones = setting(
-        _auto_zones(),
-        "The zone that is created when you add a record whose name is in no zone. `false` for the "
-        "whole section turns this off.",
-        {},
-    )
+    """The directory for a node's records and log."""
+    zone_files: tuple[ZoneFile, ...] = setting(list_of(zone_file()), [])
+    """Zone files that every node loads when it starts and reads again on `RELOAD`."""
+    zone_dir: str | None = setting(optional(file_path("a directory")), None)
+    """The directory from which `$INCLUDE` may read files. The default is the zone file's
+    directory."""
+    auto_zones: AutoZones = setting(_auto_zones(), {})
+    """The zone that is created when you add a record whose name is in no zone. `false` for the
+    whole section turns this off."""
     zone_templates: dict[str, tuple[str, ...]] = setting(
-        by_name(list_of(text("a record", size_max=4096))),
-        "Named lists of records that a new zone can start with. `{zone}` stands for the zone's "
-        "name.",
-        {},
-        is_live=True,
+        by_name(list_of(text("a record", size_max=4096))), {}
     )
-    default_ttl_s: int = setting(
-        whole(0, SECOND_MAX, "seconds"),
-        "The TTL of a record that is added without one, if the name has no record of "
-        "that type yet.",
-        3600,
-        is_live=True,
-    )
-    round_robin: bool = setting(
-        boolean(),
-        "Vary the order of A and AAAA records in answers from the cluster's zones. The resolver "
-        "always does.",
-        False,
-        is_live=True,
-    )
-    views: tuple[ViewSection, ...] = setting(
-        view_list(),
-        "Groups of clients that get their own answers. The first matching view applies.",
-        [],
-        is_live=True,
-    )
-    devices: tuple[DeviceSection, ...] = setting(
-        device_list(),
-        "Names for clients. The query log, the top lists, views and block lists use them.",
-        [],
-        is_live=True,
-    )
-    device_rules: tuple[DeviceRules, ...] = setting(
-        list_of(section_shape(DeviceRules)),
-        "Blocking rules for single devices, in addition to those of their views.",
-        [],
-        is_live=True,
-    )
-    local_names: tuple[LocalNameSection, ...] = setting(
-        local_name_list(),
-        "Records that the resolver answers itself, without a zone.",
-        [],
-        is_live=True,
-    )
-    geo_database: str | None = setting(
-        optional(file_path("a file")),
-        "A database in MaxMind's format with the countries and locations of addresses, for views "
-        "and pools. It is read again when it changes.",
-        None,
-        is_live=True,
-    )
-    access: Access = setting(section_shape(Access), "Access control.", {})
-    limits: ResourceLimits = setting(section_shape(ResourceLimits), "Resource limits.", {})
-    rate_limit: RateLimit = setting(
-        section_shape(RateLimit), "Response rate limiting over UDP.", {}
-    )
-    cookies: Cookies = setting(section_shape(Cookies), "DNS cookies.", {})
-    recursion: RecursionSection = setting(
-        section_shape(RecursionSection), "How names outside the cluster's zones are resolved.", {}
-    )
-    logging: Logging = setting(section_shape(Logging), "Logs.", {})
-    cluster: Cluster = setting(section_shape(Cluster), "How the nodes talk to each other.", {})
-    members: MembersSection = setting(
-        section_shape(MembersSection), "Leadership and membership.", {}
-    )
-    http: Http = setting(section_shape(Http), "HTTPS and reverse proxies.", {})
-    openid: OpenIdSection = setting(
-        section_shape(OpenIdSection), "Logins through an identity provider.", {}
-    )
-    encrypted_dns: EncryptedDns = setting(
-        section_shape(EncryptedDns), "DNS over TLS, HTTPS and QUIC.", {}
-    )
-    acme: AcmeSection = setting(
-        section_shape(AcmeSection),
-        "The certificate that the cluster gets from an ACME authority.",
-        {},
-    )
-    kv: Kv = setting(section_shape(Kv), "Limits of the key-value protocol.", {})
-    identity: Identity = setting(
-        section_shape(Identity),
-        "How a node identifies itself. If a key is null, its query gets REFUSED; without "
-        "`server_id`, there is no NSID.",
-        {},
-    )
-    history: History = setting(section_shape(History), "How long changes are remembered.", {})
-    backups: BackupsSection = setting(section_shape(BackupsSection), "Regular backups.", {})
-    backends: BackendsSection = setting(
-        section_shape(BackendsSection), "Nameservers and databases that get the zones.", {}
-    )
-    transfers: TransfersSection = setting(
-        section_shape(TransfersSection), "Zone transfers and dynamic updates.", {}
-    )
-    kerberos: KerberosSection = setting(
-        section_shape(KerberosSection), "Dynamic updates with Kerberos.", {}
-    )
-    alarms: AlarmsSection = setting(section_shape(AlarmsSection), "Where alarms are sent.", {})
-    zone_checks: ZoneChecksSection = setting(
-        section_shape(ZoneChecksSection), "Checks of delegations, name servers and records.", {}
-    )
-    directadmin: DirectAdminSection = setting(
-        section_shape(DirectAdminSection), "DirectAdmin servers that send their zones.", {}
-    )
-    user: str | None = setting(
-        optional(text("a user name")),
-        "The user to which a node switches if it was started as root. The default is the owner of "
-        "its data directory.",
-        None,
-    )
-    leave_on_stop: bool = setting(
-        boolean(),
-        "Whether a node leaves the cluster permanently when it is stopped. A node that crashes "
-        "remains a member.",
-        False,
-    )
+    """Named lists of records that a new zone can start with. `{zone}` stands for the zone's
+    name."""
+    default_ttl_s: int = setting(whole(0, SECOND_MAX, "seconds"), 3600)
+    """The TTL of a record that is added without one, if the name has no record of that type yet."""
+    round_robin: bool = setting(boolean(), False)
+    """Vary the order of A and AAAA records in answers from the cluster's zones. The resolver always
+    does."""
+    views: tuple[ViewSection, ...] = setting(view_list(), [])
+    """Groups of clients that get their own answers. The first matching view applies."""
+    devices: tuple[DeviceSection, ...] = setting(device_list(), [])
+    """Names for clients. The query log, the top lists, views and block lists use them."""
+    device_rules: tuple[DeviceRules, ...] = setting(list_of(section_shape(DeviceRules)), [])
+    """Blocking rules for single devices, in addition to those of their views."""
+    local_names: tuple[LocalNameSection, ...] = setting(local_name_list(), [])
+    """Records that the resolver answers itself, without a zone."""
+    geo_database: str | None = setting(optional(file_path("a file")), None)
+    """A database in MaxMind's format with the countries and locations of addresses, for views and
+    pools. It is read again when it changes."""
+    access: Access = setting(section_shape(Access), {})
+    """Access control."""
+    limits: ResourceLimits = setting(section_shape(ResourceLimits), {})
+    """Resource limits."""
+    rate_limit: RateLimit = setting(section_shape(RateLimit), {})
+    """Response rate limiting over UDP."""
+    cookies: Cookies = setting(section_shape(Cookies), {})
+    """DNS cookies."""
+    recursion: RecursionSection = setting(section_shape(RecursionSection), {})
+    """How names outside the cluster's zones are resolved."""
+    logging: Logging = setting(section_shape(Logging), {})
+    """Logs."""
+    cluster: Cluster = setting(section_shape(Cluster), {})
+    """How the nodes talk to each other."""
+    members: MembersSection = setting(section_shape(MembersSection), {})
+    """Leadership and membership."""
+    http: Http = setting(section_shape(Http), {})
+    """HTTPS and reverse proxies."""
+    openid: OpenIdSection = setting(section_shape(OpenIdSection), {})
+    """Logins through an identity provider."""
+    encrypted_dns: EncryptedDns = setting(section_shape(EncryptedDns), {})
+    """DNS over TLS, HTTPS and QUIC."""
+    acme: AcmeSection = setting(section_shape(AcmeSection), {})
+    """The certificate that the cluster gets from an ACME authority."""
+    kv: Kv = setting(section_shape(Kv), {})
+    """Limits of the key-value protocol."""
+    identity: Identity = setting(section_shape(Identity), {})
+    """How a node identifies itself. If a key is null, its query gets REFUSED; without `server_id`,
+    there is no NSID."""
+    history: History = setting(section_shape(History), {})
+    """How long changes are remembered."""
+    backups: BackupsSection = setting(section_shape(BackupsSection), {})
+    """Regular backups."""
+    backends: BackendsSection = setting(section_shape(BackendsSection), {})
+    """Nameservers and databases that get the zones."""
+    transfers: TransfersSection = setting(section_shape(TransfersSection), {})
+    """Zone transfers and dynamic updates."""
+    kerberos: KerberosSection = setting(section_shape(KerberosSection), {})
+    """Dynamic updates with Kerberos."""
+    alarms: AlarmsSection = setting(section_shape(AlarmsSection), {})
+    """Where alarms are sent."""
+    zone_checks: ZoneChecksSection = setting(section_shape(ZoneChecksSection), {})
+    """Checks of delegations, name servers and records."""
+    directadmin: DirectAdminSection = setting(section_shape(DirectAdminSection), {})
+    """DirectAdmin servers that send their zones."""
+    user: str | None = setting(optional(text("a user name")), None, needs_restart=True)
+    """The user to which a node switches if it was started as root. The default is the owner of its
+    data directory."""
+    leave_on_stop: bool = setting(boolean(), False, needs_restart=True)
+    """Whether a node leaves the cluster permanently when it is stopped. A node that crashes remains
+    a member."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -356,7 +253,7 @@ class Settings(General):
         yield from find_unknown_ignored_clients(self.logging, self.devices, self.views)
         yield from check_recursion(self.recursion, self.views, self.nodes, self.given)
 
-    def node(self, node_id: str) -> "NodeSettings":
+    def node(self, node_id: str) -> NodeSettings:
         """Return the settings of one node, with `{id}` filled in; raises KeyError for an id that is
         not configured."""
         entry = self.nodes[node_id]

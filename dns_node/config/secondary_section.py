@@ -82,40 +82,22 @@ def _certificate() -> Shape:
 class SecondarySection:
     """One of `transfers.secondaries`: a secondary zone and its primaries."""
 
-    zone: str = setting(ZONE_NAME, "The name of the zone.", is_live=True)
-    primaries: tuple[Upstream, ...] = setting(
-        list_of(_primary(), least=1),
-        "The IP addresses of the servers that have the zone. If one does not answer, the next is "
-        "asked.",
-        is_live=True,
-    )
-    key: str | None = setting(
-        optional(_key_name()),
-        "The account whose TSIG key signs the requests. By default, requests are not signed.",
-        None,
-        is_live=True,
-    )
-    tls: str | None = setting(
-        _certificate(),
-        "Turns on TLS (RFC 9103). Give the name for which the server's certificate must be valid, "
-        "or `pin-sha256:` followed by the SHA-256 of its public key in Base64.",
-        None,
-        is_live=True,
-    )
-    catalog: bool = setting(
-        boolean(),
-        "Whether the zone is a catalog (RFC 9432): the zones that it lists are then transferred "
-        "from the same servers, and removed when they are no longer listed.",
-        False,
-        is_live=True,
-    )
-    own_catalog: bool = setting(
-        boolean(),
-        "Like `catalog`, but the catalog zone is edited in this cluster. Use it to list many "
-        "secondary zones.",
-        False,
-        is_live=True,
-    )
+    zone: str = setting(ZONE_NAME)
+    """The name of the zone."""
+    primaries: tuple[Upstream, ...] = setting(list_of(_primary(), least=1))
+    """The IP addresses of the servers that have the zone. If one does not answer, the next is
+    asked."""
+    key: str | None = setting(optional(_key_name()), None)
+    """The account whose TSIG key signs the requests. By default, requests are not signed."""
+    tls: str | None = setting(_certificate(), None)
+    """Turns on TLS (RFC 9103). Give the name for which the server's certificate must be valid, or
+    `pin-sha256:` followed by the SHA-256 of its public key in Base64."""
+    catalog: bool = setting(boolean(), False)
+    """Whether the zone is a catalog (RFC 9432): the zones that it lists are then transferred from
+    the same servers, and removed when they are no longer listed."""
+    own_catalog: bool = setting(boolean(), False)
+    """Like `catalog`, but the catalog zone is edited in this cluster. Use it to list many secondary
+    zones."""
 
     @property
     def is_list(self) -> bool:

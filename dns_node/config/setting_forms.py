@@ -7,6 +7,7 @@ from typing import Annotated, Any, Literal, Union, get_args, get_origin
 from msgspec import Struct
 
 from dns_node.config.cluster_settings import ClusterSetting
+from dns_node.config.key_documents import document_of
 from dns_node.config.reverse_records import REVERSE_RECORDS, FollowedZone
 from dns_node.config.schema import General
 from dns_node.config.setting_topics import title_of, unit_of
@@ -31,7 +32,7 @@ class Form(Struct):
     kind: Kind
     choices: list[str]
     unit: str
-    parts: list["Form"]
+    parts: list[Form]
 
 
 def form_of(setting: ClusterSetting) -> Form:
@@ -43,7 +44,7 @@ def form_of(setting: ClusterSetting) -> Form:
         declared = General
         for part in setting.name.split("."):
             declared = next(each.type for each in dataclasses.fields(declared) if each.name == part)
-    return _form(setting.name, declared, setting.shape, setting.document, setting.default)
+    return _form(setting.name, declared, setting.shape, setting.describe(), setting.default)
 
 
 def _form(name: str, declared: Any, shape: Shape, document: str, default: Any) -> Form:
@@ -51,10 +52,8 @@ def _form(name: str, declared: Any, shape: Shape, document: str, default: Any) -
     kind = _kind(name, declared, shape)
     parts = []
     for field in dataclasses.fields(get_args(declared)[0]) if kind == "entries" else ():
-        about = field.metadata
-        parts += [
-            _form(field.name, field.type, about["shape"], about["document"], about["default"])
-        ]
+        about, text = field.metadata, document_of(get_args(declared)[0], field)
+        parts.append(_form(field.name, field.type, about["shape"], text, about["default"]))
     return Form(
         name, title_of(name), document, None if default is REQUIRED else default, kind,
         list(shape.choices), unit_of(name) if kind == "number" else "", parts,

@@ -27,58 +27,26 @@ class SharedCacheSection:
     """
 
     servers: tuple[Address, ...] = setting(
-        list_of(address(is_wildcard_allowed=False, may_be_name=True)),
-        "The address of the Redis server. With Sentinel or Redis Cluster, list some of the "
-        "Sentinels or Redis nodes. An empty list turns the shared cache off.",
-        [],
-        is_live=True,
+        list_of(address(is_wildcard_allowed=False, may_be_name=True)), []
     )
-    kind: str = setting(
-        choice("single", "sentinel", "cluster"),
-        "What `servers` are: one Redis server, Sentinels, or nodes of a Redis Cluster.",
-        "single",
-        is_live=True,
-    )
-    service: str = setting(
-        text("a name"), "The name under which the Sentinels watch Redis.", "mymaster",
-        is_live=True,
-    )  # fmt: skip
-    username: str | None = setting(
-        optional(text("a user name")),
-        "The Redis user, if not the default one.",
-        None,
-        is_live=True,
-    )
-    password_file: str | None = setting(
-        optional(file_path("a file")),
-        "The file whose first line is the password for Redis. It is read at each connection.",
-        None,
-        is_live=True,
-    )
-    sentinel_password_file: str | None = setting(
-        optional(file_path("a file")),
-        "The file with the password for the Sentinels.",
-        None,
-        is_live=True,
-    )
-    tls: bool = setting(
-        boolean(),
-        "Whether to connect with TLS and check the certificates, those of Sentinels too.",
-        False,
-        is_live=True,
-    )
-    ca_file: str | None = setting(
-        optional(file_path("a PEM file")),
-        "The authorities that may sign the servers' certificates, if not the system's.",
-        None,
-        is_live=True,
-    )
-    wait_ms: int = setting(
-        whole(1, 100, "milliseconds"),
-        "How long a query waits for the shared cache at most, before other servers are asked.",
-        5,
-        is_live=True,
-    )
+    """The address of the Redis server. With Sentinel or Redis Cluster, list some of the Sentinels
+    or Redis nodes. An empty list turns the shared cache off."""
+    kind: str = setting(choice("single", "sentinel", "cluster"), "single")
+    """What `servers` are: one Redis server, Sentinels, or nodes of a Redis Cluster."""
+    service: str = setting(text("a name"), "mymaster")
+    """The name under which the Sentinels watch Redis."""
+    username: str | None = setting(optional(text("a user name")), None)
+    """The Redis user, if not the default one."""
+    password_file: str | None = setting(optional(file_path("a file")), None)
+    """The file whose first line is the password for Redis. It is read at each connection."""
+    sentinel_password_file: str | None = setting(optional(file_path("a file")), None)
+    """The file with the password for the Sentinels."""
+    tls: bool = setting(boolean(), False)
+    """Whether to connect with TLS and check the certificates, those of Sentinels too."""
+    ca_file: str | None = setting(optional(file_path("a PEM file")), None)
+    """The authorities that may sign the servers' certificates, if not the system's."""
+    wait_ms: int = setting(whole(1, 100, "milliseconds"), 5)
+    """How long a query waits for the shared cache at most, before other servers are asked."""
 
     def find_ineffective(self) -> Iterator[Problem]:
         """Yield the keys that have no effect because of other keys."""

@@ -8,7 +8,7 @@ that node.
 import dataclasses
 import json
 from collections.abc import Callable, Iterator, Mapping
-from functools import cache, lru_cache
+from functools import cache, lru_cache, partial
 from typing import Any
 
 from dns_node.config.cluster_settings import (
@@ -20,6 +20,7 @@ from dns_node.config.cluster_settings import (
     parse_stored,
 )
 from dns_node.config.implied_modes import IMPLIED_MODES, implied_by_file
+from dns_node.config.key_documents import document_of
 from dns_node.config.recursion_default import stored_or_own_default
 from dns_node.config.reverse_records import REVERSE_RECORDS
 from dns_node.config.schema import General, Settings
@@ -49,9 +50,8 @@ def _live_settings(section: Any, path: str = "") -> Iterator[ClusterSetting]:
         if about["default"] == {} and dataclasses.is_dataclass(field.type):
             yield from _live_settings(field.type, f"{here}.")
         elif about["is_live"]:
-            yield ClusterSetting(
-                here, about["shape"], about["document"], about["default"], about["since"]
-            )
+            describe = partial(document_of, section, field)
+            yield ClusterSetting(here, about["shape"], describe, about["default"], about["since"])
 
 
 LIVE = {setting.name: setting for setting in _live_settings(General)}
@@ -63,9 +63,11 @@ ALL = SETTINGS | {each.name: each for each in (QUIET, REVERSE_RECORDS)} | LIVE
 """Everything that can be set for the whole cluster."""
 
 
-def node_local_keys(section: Any = General, path: str = "") -> Iterator[tuple[str, str]]:
-    """Yield (JSON path, documentation) for each key outside `nodes` that can't be set
-    cluster-wide."""
+def node_local_keys(
+    section: Any = General, path: str = ""
+) -> Iterator[tuple[str, Callable[[], str]]]:
+    """Yield each key outside `nodes` that can't be set cluster-wide: its JSON path, and a function
+    that returns its documentation."""
     for field in dataclasses.fields(section):
         here, about = f"{path}{field.name}", field.metadata
         if here in ALL:
@@ -73,7 +75,7 @@ def node_local_keys(section: Any = General, path: str = "") -> Iterator[tuple[st
         if about["default"] == {} and dataclasses.is_dataclass(field.type):
             yield from node_local_keys(field.type, f"{here}.")
         else:
-            yield here, about["document"]
+            yield here, partial(document_of, section, field)
 
 
 def find_setting(name: str) -> ClusterSetting:

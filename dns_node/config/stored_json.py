@@ -17,7 +17,7 @@ def fingerprints(items: list[Any]) -> list[bytes] | None:
     """Return a hashable form of each of the JSON *items*, or None if one can't be encoded."""
     try:
         return list(map(_encode, items))
-    except (ValueError, TypeError, OverflowError, RecursionError):
+    except ValueError, TypeError, OverflowError, RecursionError:
         return None
 
 

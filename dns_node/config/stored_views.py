@@ -67,7 +67,7 @@ def key_views(stored: str | None) -> dict[str, str]:
 def _views(stored: str | None) -> list[dict[str, Any]]:
     try:
         found = json.loads(stored or "[]")
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return []
     return [each for each in found if isinstance(each, dict)] if isinstance(found, list) else []
 

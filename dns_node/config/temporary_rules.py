@@ -54,22 +54,15 @@ _PHRASES: Final = {
 class TemporaryRule:
     """One of `temporary_rules`."""
 
-    kind: str = setting(
-        choice(*_VALUES),
-        "What is on or off. `list` switches a list that is in use; `block_list` and `allow_list` "
-        "add one.",
-        is_live=True,
-    )
-    until: str = setting(instant(), "The end of the rule.", is_live=True)
-    value: str | None = setting(
-        optional(text("a service, a list or a domain")),
-        "The service, the list, or the domain of the AAAA filter.",
-        None,
-        is_live=True,
-    )
-    enabled: bool = setting(
-        boolean(), "Whether the block, the list or the filter is on.", True, is_live=True
-    )
+    kind: str = setting(choice(*_VALUES))
+    """What is on or off. `list` switches a list that is in use; `block_list` and `allow_list` add
+    one."""
+    until: str = setting(instant())
+    """The end of the rule."""
+    value: str | None = setting(optional(text("a service, a list or a domain")), None)
+    """The service, the list, or the domain of the AAAA filter."""
+    enabled: bool = setting(boolean(), True)
+    """Whether the block, the list or the filter is on."""
 
     @property
     def until_s(self) -> float:
@@ -129,10 +122,10 @@ def temporary_rules_setting() -> Any:
 
     return setting(
         Shape(inner.expected, read, is_list=True),
-        "Services, lists and switches that are on or off until some time. Of several rules for the "
-        "same thing, the one that ends first decides.",
         [],
-        is_live=True,
+        document="Services, lists and switches that are on or off until some time. Of "
+        "several rules for the "
+        "same thing, the one that ends first decides.",
     )
 
 

@@ -73,7 +73,7 @@ def parse_time(
         return _calendar_time(text, now, is_future, is_end).astimezone(UTC)
     except _UnknownFormError:
         raise _UnknownFormError(text) from None
-    except (OverflowError, OSError):
+    except OverflowError, OSError:
         raise ValueError(f'"{text}" is too far away') from None
     except ValueError as error:
         raise ValueError(f'"{text}" is not a valid time: {error}') from None

@@ -46,46 +46,22 @@ def _catalog_name() -> Shape:
 class TransfersSection:
     """`transfers`: zone transfers and dynamic updates."""
 
-    rules: tuple[str, ...] = setting(
-        list_of(text("a rule", size_max=TRANSFER_RULE_OCTETS_MAX)),
-        "What clients without a TSIG key may do, such as `allow transfer on example.com from "
-        "192.0.2.53`. The syntax is that of accounts' rules. UDP source addresses can be spoofed, "
-        "so give keys to clients that change records.",
-        [],
-        is_live=True,
-    )
-    update_wait: str = setting(
-        choice("node", "quorum", "all"),
-        "A dynamic update is answered once it is served by this node (`node`), a majority "
-        "(`quorum`) or all reachable nodes (`all`).",
-        "all",
-        is_live=True,
-    )
-    notify: tuple[str, ...] = setting(
-        secondary_servers(),
-        "These servers are notified of changed zones. `key` signs the messages, and `on` limits "
-        "the zones: `192.0.2.53 key ns2 on example.com`.",
-        [],
-        is_live=True,
-    )
-    notify_ns: bool = setting(
-        boolean(),
-        "Also notify the servers in a zone's NS records, once any rule allows transfers. The "
-        "nodes and the server in the SOA record are left out.",
-        True,
-        is_live=True,
-    )
-    catalog: str | None = setting(
-        optional(_catalog_name()),
-        "The name of a catalog zone (RFC 9432) that lists all zones for secondary servers. The "
-        "leader creates and updates it.",
-        None,
-        is_live=True,
-    )
-    secondaries: tuple[SecondarySection, ...] = setting(
-        secondaries(),
-        "Zones that are transferred from other nameservers. A zone that you remove from the list "
-        "is suspended.",
-        [],
-        is_live=True,
-    )
+    rules: tuple[str, ...] = setting(list_of(text("a rule", size_max=TRANSFER_RULE_OCTETS_MAX)), [])
+    """What clients without a TSIG key may do, such as `allow transfer on example.com from
+    192.0.2.53`. The syntax is that of accounts' rules. UDP source addresses can be spoofed, so give
+    keys to clients that change records."""
+    update_wait: str = setting(choice("node", "quorum", "all"), "all")
+    """A dynamic update is answered once it is served by this node (`node`), a majority (`quorum`)
+    or all reachable nodes (`all`)."""
+    notify: tuple[str, ...] = setting(secondary_servers(), [])
+    """These servers are notified of changed zones. `key` signs the messages, and `on` limits the
+    zones: `192.0.2.53 key ns2 on example.com`."""
+    notify_ns: bool = setting(boolean(), True)
+    """Also notify the servers in a zone's NS records, once any rule allows transfers. The nodes and
+    the server in the SOA record are left out."""
+    catalog: str | None = setting(optional(_catalog_name()), None)
+    """The name of a catalog zone (RFC 9432) that lists all zones for secondary servers. The leader
+    creates and updates it."""
+    secondaries: tuple[SecondarySection, ...] = setting(secondaries(), [])
+    """Zones that are transferred from other nameservers. A zone that you remove from the list is
+    suspended."""

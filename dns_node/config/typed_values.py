@@ -91,16 +91,19 @@ class Shape:
 
 
 def setting(
-    shape: Shape, document: str, default: Any = REQUIRED, *, is_live: bool = False, since: int = 1
-) -> Any:
-    """Declare one key of a section: its parser, its documentation, its default as it would appear
-    in JSON, and whether a reload changes it live (otherwise a restart is needed).
+    shape: Shape, default: Any = REQUIRED, *, needs_restart: bool = False, since: int = 1,
+    document: str = "",
+) -> Any:  # fmt: skip
+    """Declare one key of a section: its parser, and its default as it would appear in JSON. A
+    reload changes the value, unless it *needs_restart*. The docstring below the field is the key's
+    documentation; a key that can't have one gives it as *document*.
 
     The default also applies when the section's dataclass is constructed directly. *since* is the
     first store schema whose releases all know the key (see `ParseContext.require_schema`).
     """
     about = {
-        "shape": shape, "document": document, "default": default, "is_live": is_live, "since": since
+        "shape": shape, "default": default, "is_live": not needs_restart, "since": since,
+        "document": document,
     }  # fmt: skip
     if default is REQUIRED:
         return dataclasses.field(metadata=about)
@@ -554,5 +557,5 @@ def read_loosely(text: str, shape: Shape) -> Any:
 def _json_or(text: str, otherwise: Any, read_number: Callable[[str], Any] | None) -> Any:
     try:
         return json.loads(text, parse_int=read_number, parse_float=read_number)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return otherwise

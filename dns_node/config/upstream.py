@@ -9,6 +9,9 @@ from dataclasses import dataclass, replace
 from typing import Any, Final
 from urllib.parse import quote
 
+lazy import dns.exception
+lazy import dns.zonefile
+
 from dns_node.config.address import Address, canonical_host, is_host, lacks_interface, parse_address
 from dns_node.config.list_passwords import hide_keys
 from dns_node.config.server_hints import server_hint, upstream_hint
@@ -295,9 +298,6 @@ def anchors_file() -> Shape:
 
 def _records(path: str) -> list[tuple[str, int, Any]]:
     """Return (owner, type, rdata) of the records in a file; raises OSError and ValueError."""
-    import dns.exception
-    import dns.zonefile
-
     try:
         with open(path, "rb") as file:
             text = re.sub(r"\r\n?", "\n", decode_text_file(file.read(), path))

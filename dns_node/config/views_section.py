@@ -89,174 +89,74 @@ def _view_network() -> Shape:
 class ViewSection:
     """One of `views`: a group of clients, with its private zones and resolver settings."""
 
-    name: str = setting(
-        _matching(VIEW_NAME, 'a name like "office", in lower case'),
-        "The name of the view.",
-        is_live=True,
-    )
-    networks: Networks = setting(
-        list_of(_view_network()), "The networks of the view's clients.", [], is_live=True
-    )
-    countries: tuple[str, ...] = setting(
-        list_of(country()), "Clients in these countries belong to the view.", [], is_live=True
-    )
+    name: str = setting(_matching(VIEW_NAME, 'a name like "office", in lower case'))
+    """The name of the view."""
+    networks: Networks = setting(list_of(_view_network()), [])
+    """The networks of the view's clients."""
+    countries: tuple[str, ...] = setting(list_of(country()), [])
+    """Clients in these countries belong to the view."""
     continents: tuple[str, ...] = setting(
-        list_of(choice("AF", "AN", "AS", "EU", "NA", "OC", "SA")),
-        "Clients on these continents belong to the view.",
-        [],
-        is_live=True,
+        list_of(choice("AF", "AN", "AS", "EU", "NA", "OC", "SA")), []
     )
-    keys: tuple[str, ...] = setting(
-        list_of(domain_name()),
-        "Requests that are signed with one of these TSIG keys belong to the view, wherever they "
-        "come from.",
-        [],
-        is_live=True,
-    )
-    devices: tuple[str, ...] = setting(
-        list_of(device_reference()),
-        "These devices belong to the view, whatever their network. Write names from `devices`, "
-        "ids, MAC addresses or IP addresses.",
-        [],
-        is_live=True,
-    )
-    within: str | None = setting(
-        _outer_view(),
-        "The view whose records, private zones, upstreams and rules this view inherits. For a new "
-        "view, the default is the view that had its clients; false prevents that. A configuration "
-        "file can't have this key.",
-        None,
-        is_live=True,
-    )
-    zones: tuple[str, ...] = setting(
-        list_of(_zone_name()),
-        "Private zones that exist for this view. They stay private until `ZONE publish`.",
-        [],
-        is_live=True,
-    )
-    recursion: bool | None = setting(
-        optional(boolean()),
-        "Whether the view's clients may use the resolver. By default, `access.recursion` decides.",
-        None,
-        is_live=True,
-    )
-    block_lists: tuple[str, ...] | None = setting(
-        optional(list_of(block_list())),
-        "The view's block lists. By default, `recursion.policy.block_lists` applies.",
-        None,
-        is_live=True,
-    )
-    extra_block_lists: tuple[str, ...] = setting(
-        list_of(block_list()),
-        "Block lists in addition to the view's `block_lists`, or to those of the cluster.",
-        [],
-        is_live=True,
-    )
-    allowed_names: tuple[str, ...] = setting(
-        list_of(allowed_name()),
-        "Names that are never blocked in this view, in addition to "
-        "`recursion.policy.allowed_names`.",
-        [],
-        is_live=True,
-    )
-    allow_lists: tuple[str, ...] = setting(
-        list_of(allow_list()),
-        "Lists of names that are never blocked in this view, in addition to "
-        "`recursion.policy.allow_lists`.",
-        [],
-        is_live=True,
-    )
-    blocked_names: tuple[str, ...] = setting(
-        list_of(blocked_name()),
-        "Names that are blocked in this view. The view's allowed and blocked names take precedence "
-        "over those of the cluster.",
-        [],
-        is_live=True,
-    )
-    blocked_services: tuple[str, ...] = setting(
-        list_of(service_id()),
-        "Services that are blocked in this view, in addition to those of the cluster.",
-        [],
-        is_live=True,
-    )
-    exempt_services: tuple[str, ...] = setting(
-        list_of(service_id()),
-        "Services in `recursion.policy.blocked_services` that are not blocked in this view.",
-        [],
-        is_live=True,
-    )
-    disabled_lists: tuple[str, ...] = setting(
-        list_of(block_list()),
-        "Block lists and allow lists that are switched off in this view.",
-        [],
-        is_live=True,
-    )
-    schedule: tuple[Period, ...] = setting(
-        schedule(),
-        "Periods of the week with more blocking.",
-        [],
-        is_live=True,
-    )
+    """Clients on these continents belong to the view."""
+    keys: tuple[str, ...] = setting(list_of(domain_name()), [])
+    """Requests that are signed with one of these TSIG keys belong to the view, wherever they come
+    from."""
+    devices: tuple[str, ...] = setting(list_of(device_reference()), [])
+    """These devices belong to the view, whatever their network. Write names from `devices`, ids,
+    MAC addresses or IP addresses."""
+    within: str | None = setting(_outer_view(), None)
+    """The view whose records, private zones, upstreams and rules this view inherits. For a new
+    view, the default is the view that had its clients; false prevents that. A configuration file
+    can't have this key."""
+    zones: tuple[str, ...] = setting(list_of(_zone_name()), [])
+    """Private zones that exist for this view. They stay private until `ZONE publish`."""
+    recursion: bool | None = setting(optional(boolean()), None)
+    """Whether the view's clients may use the resolver. By default, `access.recursion` decides."""
+    block_lists: tuple[str, ...] | None = setting(optional(list_of(block_list())), None)
+    """The view's block lists. By default, `recursion.policy.block_lists` applies."""
+    extra_block_lists: tuple[str, ...] = setting(list_of(block_list()), [])
+    """Block lists in addition to the view's `block_lists`, or to those of the cluster."""
+    allowed_names: tuple[str, ...] = setting(list_of(allowed_name()), [])
+    """Names that are never blocked in this view, in addition to
+    `recursion.policy.allowed_names`."""
+    allow_lists: tuple[str, ...] = setting(list_of(allow_list()), [])
+    """Lists of names that are never blocked in this view, in addition to
+    `recursion.policy.allow_lists`."""
+    blocked_names: tuple[str, ...] = setting(list_of(blocked_name()), [])
+    """Names that are blocked in this view. The view's allowed and blocked names take precedence
+    over those of the cluster."""
+    blocked_services: tuple[str, ...] = setting(list_of(service_id()), [])
+    """Services that are blocked in this view, in addition to those of the cluster."""
+    exempt_services: tuple[str, ...] = setting(list_of(service_id()), [])
+    """Services in `recursion.policy.blocked_services` that are not blocked in this view."""
+    disabled_lists: tuple[str, ...] = setting(list_of(block_list()), [])
+    """Block lists and allow lists that are switched off in this view."""
+    schedule: tuple[Period, ...] = setting(schedule(), [])
+    """Periods of the week with more blocking."""
     temporary_rules: tuple[TemporaryRule, ...] = temporary_rules_setting()
-    paused_until: str | None = setting(
-        optional(instant()),
-        "Until this time, block lists, blocked names and the schedule block nothing in this view.",
-        None,
-        is_live=True,
-    )
-    pause_keeps_own_rules: bool = setting(
-        boolean(),
-        "Whether the pause leaves the rules of single devices in force.",
-        True,
-        is_live=True,
-    )
-    bedtime_lifted_until: str | None = setting(
-        optional(instant()),
-        "Until this time, the periods with `block_all` block nothing.",
-        None,
-        is_live=True,
-    )
-    safe_search: bool | None = setting(
-        optional(boolean()),
-        "Whether the view's clients get safe search. By default, `recursion.policy.safe_search` "
-        "decides.",
-        None,
-        is_live=True,
-    )
-    safe_search_youtube: bool | None = setting(
-        optional(boolean()),
-        "Whether the view's safe search includes YouTube's restricted mode. By default, the "
-        "cluster's setting applies.",
-        None,
-        is_live=True,
-    )
-    filter_aaaa: bool | None = setting(
-        optional(boolean()),
-        "Whether AAAA records are removed from all resolved answers. By default, the cluster's "
-        "setting applies. If this is false, the view also ignores the cluster's "
-        "`filter_aaaa_names`.",
-        None,
-        is_live=True,
-    )
-    filter_aaaa_names: tuple[str, ...] = setting(
-        list_of(whole_domain()),
-        "Further domains whose AAAA records are removed.",
-        [],
-        is_live=True,
-    )
-    routes: tuple[RouteSection, ...] | None = setting(
-        optional(route_list()),
-        "The view's routes. By default, `recursion.routes` applies.",
-        None,
-        is_live=True,
-    )
-    upstreams: tuple[Upstream, ...] | None = setting(
-        optional(list_of(upstream())),
-        "The resolvers to which the view's questions are forwarded. With an empty list, questions "
-        "are resolved from the root. By default, the settings under `recursion` apply.",
-        None,
-        is_live=True,
-    )
+    paused_until: str | None = setting(optional(instant()), None)
+    """Until this time, block lists, blocked names and the schedule block nothing in this view."""
+    pause_keeps_own_rules: bool = setting(boolean(), True)
+    """Whether the pause leaves the rules of single devices in force."""
+    bedtime_lifted_until: str | None = setting(optional(instant()), None)
+    """Until this time, the periods with `block_all` block nothing."""
+    safe_search: bool | None = setting(optional(boolean()), None)
+    """Whether the view's clients get safe search. By default, `recursion.policy.safe_search`
+    decides."""
+    safe_search_youtube: bool | None = setting(optional(boolean()), None)
+    """Whether the view's safe search includes YouTube's restricted mode. By default, the cluster's
+    setting applies."""
+    filter_aaaa: bool | None = setting(optional(boolean()), None)
+    """Whether AAAA records are removed from all resolved answers. By default, the cluster's setting
+    applies. If this is false, the view also ignores the cluster's `filter_aaaa_names`."""
+    filter_aaaa_names: tuple[str, ...] = setting(list_of(whole_domain()), [])
+    """Further domains whose AAAA records are removed."""
+    routes: tuple[RouteSection, ...] | None = setting(optional(route_list()), None)
+    """The view's routes. By default, `recursion.routes` applies."""
+    upstreams: tuple[Upstream, ...] | None = setting(optional(list_of(upstream())), None)
+    """The resolvers to which the view's questions are forwarded. With an empty list, questions are
+    resolved from the root. By default, the settings under `recursion` apply."""
 
     @property
     def resolver_keys(self) -> list[str]:

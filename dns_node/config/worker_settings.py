@@ -68,53 +68,25 @@ class Access:
     """`access`: the networks that may use each service.  Entries are addresses, networks or
     `any`."""
 
-    query: Networks = setting(
-        list_of(_client()),
-        "Only these addresses and networks get answers. Others get REFUSED.",
-        ["any"],
-        is_live=True,
-    )
-    recursion: Networks = setting(
-        list_of(_client()),
-        "These clients may look up names outside the cluster's zones. Others get a referral or "
-        "REFUSED. `127.0.0.1` includes the node's own addresses in `query_loc`.",
-        ["127.0.0.0/8", "::1"],
-        is_live=True,
-    )
-    recursion_default: Networks | None = setting(
-        optional(list_of(_client())),
-        "This node's default for `access.recursion`. Unlike that key in a file, it yields to the "
-        "cluster's setting. The container image lists the loopback addresses here.",
-        None,
-        is_live=True,
-    )
-    proxy: Networks = setting(
-        list_of(client_network()),
-        "Proxies that may name the client in a PROXY header, version 1 or 2; others are refused.",
-        [],
-        is_live=True,
-    )
-    client_subnet: Networks = setting(
-        list_of(client_network()),
-        "Resolvers whose EDNS Client Subnet option (RFC 7871) chooses the view's records and the "
-        "nearest member of a pool. From others, the option is ignored.",
-        [],
-        is_live=True,
-    )
-    routers: Networks = setting(
-        list_of(_router()),
-        "Routers that add their client's address or MAC address to the queries that they forward. "
-        "That client's view applies, including its private zones. From others, these EDNS options "
-        "are ignored.",
-        [],
-        is_live=True,
-    )
-    kv: Networks | None = setting(
-        optional(list_of(client_network())),
-        "Networks that may use the key-value protocol. By default, only loopback may.",
-        None,
-        is_live=True,
-    )
+    query: Networks = setting(list_of(_client()), ["any"])
+    """Only these addresses and networks get answers. Others get REFUSED."""
+    recursion: Networks = setting(list_of(_client()), ["127.0.0.0/8", "::1"])
+    """These clients may look up names outside the cluster's zones. Others get a referral or
+    REFUSED. `127.0.0.1` includes the node's own addresses in `query_loc`."""
+    recursion_default: Networks | None = setting(optional(list_of(_client())), None)
+    """This node's default for `access.recursion`. Unlike that key in a file, it yields to the
+    cluster's setting. The container image lists the loopback addresses here."""
+    proxy: Networks = setting(list_of(client_network()), [])
+    """Proxies that may name the client in a PROXY header, version 1 or 2; others are refused."""
+    client_subnet: Networks = setting(list_of(client_network()), [])
+    """Resolvers whose EDNS Client Subnet option (RFC 7871) chooses the view's records and the
+    nearest member of a pool. From others, the option is ignored."""
+    routers: Networks = setting(list_of(_router()), [])
+    """Routers that add their client's address or MAC address to the queries that they forward. That
+    client's view applies, including its private zones. From others, these EDNS options are
+    ignored."""
+    kv: Networks | None = setting(optional(list_of(client_network())), None)
+    """Networks that may use the key-value protocol. By default, only loopback may."""
 
 
 TimeZoneName = NewType("TimeZoneName", str)
@@ -144,99 +116,46 @@ def _syslog_receiver() -> Shape:
 class Logging:
     """`logging`: the log on standard error, and the query logs."""
 
-    level: str = setting(
-        choice("debug", "info", "warning", "error"), "The least severe messages to log.", "info",
-        is_live=True,
-    )  # fmt: skip
-    format: str = setting(
-        choice("text", "json"), "Human-readable lines, or one JSON object per line.", "text"
-    )
-    time_zone: TimeZoneName = setting(
-        time_zone(),
-        "The time zone of the log on standard error. The query log and the history use UTC.",
-        "UTC",
-        is_live=True,
-    )
-    keep_queries: bool = setting(
-        boolean(),
-        "Each node stores the queries that it answers in its data directory. Turning this off "
-        "deletes them.",
-        False,
-        is_live=True,
-    )
-    query_log_days: int = setting(
-        whole(1, 365, "days"),
-        "Older queries are deleted from the cluster's query log.",
-        7,
-        is_live=True,
-    )
-    query_log: str | None = setting(
-        optional(file_path("a file", is_per_node=True)),
-        "A file to log all queries to, one JSON object per line. It never delays answers: queries "
-        "that can't be written in time are left out and counted.",
-        None,
-        is_live=True,
-    )
-    query_log_mib: int = setting(
-        whole(0, 1_048_576, "MiB"),
-        "Disk space on each node for the cluster's query log. The file `query_log` with FILE.1 to "
-        "FILE.4 may take as much, and rotates at a fifth of it. 0 means no limit and no rotation, "
-        "as logrotate needs.",
-        1024,
-        is_live=True,
-    )
-    syslog: SyslogReceiver | None = setting(
-        optional(_syslog_receiver()),
-        "Send the lines of the query log to syslog: to a local socket, or to a host over UDP. It "
-        "never delays answers: lines that can't be sent in time are left out and counted.",
-        None,
-        is_live=True,
-    )
-    only_blocked: LogSwitch = setting(
-        boolean(),
-        "The query logs, dnstap and the top names have only blocked queries. Turning this on "
-        "deletes the other queries.",
-        False,
-        is_live=True,
-    )
-    without_clients: LogSwitch = setting(
-        boolean(),
-        "The query logs, dnstap and the statistics don't say who asked. Turning this on deletes "
-        "the clients from them.",
-        False,
-        is_live=True,
-    )
-    ignored_clients: tuple[str, ...] = setting(
-        list_of(network_or_device()),
-        "The query logs and top lists leave out these clients.",
-        [],
-        is_live=True,
-    )
-    uncounted_clients: tuple[str, ...] = setting(
-        list_of(network_or_device()),
-        "Totals, charts and top lists leave out these clients. The query logs, alarms and "
-        "Prometheus still include them.",
-        [],
-        is_live=True,
-    )
+    level: str = setting(choice("debug", "info", "warning", "error"), "info")
+    """The least severe messages to log."""
+    format: str = setting(choice("text", "json"), "text", needs_restart=True)
+    """Human-readable lines, or one JSON object per line."""
+    time_zone: TimeZoneName = setting(time_zone(), "UTC")
+    """The time zone of the log on standard error. The query log and the history use UTC."""
+    keep_queries: bool = setting(boolean(), False)
+    """Each node stores the queries that it answers in its data directory. Turning this off deletes
+    them."""
+    query_log_days: int = setting(whole(1, 365, "days"), 7)
+    """Older queries are deleted from the cluster's query log."""
+    query_log: str | None = setting(optional(file_path("a file", is_per_node=True)), None)
+    """A file to log all queries to, one JSON object per line. It never delays answers: queries that
+    can't be written in time are left out and counted."""
+    query_log_mib: int = setting(whole(0, 1_048_576, "MiB"), 1024)
+    """Disk space on each node for the cluster's query log. The file `query_log` with FILE.1 to
+    FILE.4 may take as much, and rotates at a fifth of it. 0 means no limit and no rotation, as
+    logrotate needs."""
+    syslog: SyslogReceiver | None = setting(optional(_syslog_receiver()), None)
+    """Send the lines of the query log to syslog: to a local socket, or to a host over UDP. It never
+    delays answers: lines that can't be sent in time are left out and counted."""
+    only_blocked: LogSwitch = setting(boolean(), False)
+    """The query logs, dnstap and the top names have only blocked queries. Turning this on deletes
+    the other queries."""
+    without_clients: LogSwitch = setting(boolean(), False)
+    """The query logs, dnstap and the statistics don't say who asked. Turning this on deletes the
+    clients from them."""
+    ignored_clients: tuple[str, ...] = setting(list_of(network_or_device()), [])
+    """The query logs and top lists leave out these clients."""
+    uncounted_clients: tuple[str, ...] = setting(list_of(network_or_device()), [])
+    """Totals, charts and top lists leave out these clients. The query logs, alarms and Prometheus
+    still include them."""
     ignored_names: tuple[str, ...] = setting(
-        list_of(plain_name(domain_name(), "An entry includes all names below it.")),
-        "The query logs and top lists leave out these names and all names below them.",
-        [],
-        is_live=True,
+        list_of(plain_name(domain_name(), "An entry includes all names below it.")), []
     )
-    top_lists: bool = setting(
-        boolean(),
-        "Keep the most frequent clients and names for 30 days. Turning this off deletes them.",
-        True,
-        is_live=True,
-    )
-    dnstap: str | None = setting(
-        optional(file_path("a UNIX socket")),
-        "The UNIX socket of a dnstap collector (Frame Streams).",
-        None,
-        is_live=True,
-    )
+    """The query logs and top lists leave out these names and all names below them."""
+    top_lists: bool = setting(boolean(), True)
+    """Keep the most frequent clients and names for 30 days. Turning this off deletes them."""
+    dnstap: str | None = setting(optional(file_path("a UNIX socket")), None)
+    """The UNIX socket of a dnstap collector (Frame Streams)."""
 
     @property
     def has_top_clients(self) -> bool:
@@ -262,18 +181,10 @@ class Identity:
     These keys set the version and the server id that clients can ask for.
     """
 
-    version: str | None = setting(
-        optional(text()),
-        "The answer to a CHAOS TXT query for `version.bind`.",
-        "dns-node",
-        is_live=True,
-    )
-    server_id: str | None = setting(
-        optional(_server_id()),
-        "The answer to a CHAOS TXT query for `id.server`, and the NSID (RFC 5001).",
-        "{id}",
-        is_live=True,
-    )
+    version: str | None = setting(optional(text()), "dns-node")
+    """The answer to a CHAOS TXT query for `version.bind`."""
+    server_id: str | None = setting(optional(_server_id()), "{id}")
+    """The answer to a CHAOS TXT query for `id.server`, and the NSID (RFC 5001)."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

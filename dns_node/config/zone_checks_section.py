@@ -10,22 +10,12 @@ from dns_node.config.upstream import domain_name
 class ZoneChecksSection:
     """`zone_checks`: checks of delegations, name servers and records."""
 
-    daily: bool = setting(
-        boolean(),
-        "The leader checks every zone once a day, and raises alarms for mistakes.",
-        False,
-        is_live=True,
-    )
+    daily: bool = setting(boolean(), False)
+    """The leader checks every zone once a day, and raises alarms for mistakes."""
     ignored_zones: tuple[str, ...] = setting(
-        list_of(plain_name(domain_name(), "It includes all zones below it.")),
-        "The daily check leaves out these zones and all zones below them.",
-        [],
-        is_live=True,
+        list_of(plain_name(domain_name(), "It includes all zones below it.")), []
     )
-    allowed_networks: tuple[str, ...] = setting(
-        list_of(network()),
-        "Checks may query name servers in these internal networks. Otherwise they query only "
-        "public addresses.",
-        [],
-        is_live=True,
-    )
+    """The daily check leaves out these zones and all zones below them."""
+    allowed_networks: tuple[str, ...] = setting(list_of(network()), [])
+    """Checks may query name servers in these internal networks. Otherwise they query only public
+    addresses."""

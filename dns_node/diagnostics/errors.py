@@ -7,13 +7,11 @@ instead, which the handlers for these errors don't catch.
 import os
 import pwd
 from collections.abc import Sequence
-from typing import Final, TypeVar
+from typing import Final
 
 import msgspec
 
 from dns_node.diagnostics.messages import Hint, Message, about_change, join_hint, page_text
-
-_P = TypeVar("_P")
 
 
 class Problem(msgspec.Struct, frozen=True):
@@ -58,7 +56,7 @@ CUT_SHORT: Final = Problem("", "There may be more problems than these.")
 """Ends a list of problems that has reached its limit."""
 
 
-def first_problems(problems: Sequence[_P], limit: int) -> list[_P | Problem]:
+def first_problems[P](problems: Sequence[P], limit: int) -> list[P | Problem]:
     """Return at most *limit* of *problems*, followed by `CUT_SHORT` if they reach that limit."""
     return [*problems[:limit], CUT_SHORT] if len(problems) >= limit else [*problems]
 
@@ -79,7 +77,7 @@ class InputError(DnsNodeError):
     """Input that was refused as a whole, without changing anything; *problems* lists every reason.
     ``str(error)`` has one line per problem."""
 
-    def __init__(self, problems: "list[Problem] | tuple[Problem, ...]"):
+    def __init__(self, problems: list[Problem] | tuple[Problem, ...]):
         assert problems, "an InputError without a problem tells the user nothing"
         self.problems = tuple(problems)
         super().__init__()

@@ -13,6 +13,9 @@ from collections.abc import Hashable, Mapping
 from datetime import UTC, datetime, tzinfo
 from math import inf
 from typing import Any, TextIO
+lazy from zoneinfo import ZoneInfo
+
+lazy from twisted.logger import formatEvent, globalLogBeginner
 
 from dns_node.diagnostics.printable import fit_to_terminal, printable
 
@@ -33,11 +36,9 @@ def find_time_zone(name: str) -> tzinfo | None:
     """Return the time zone with the IANA *name*, or None if this machine doesn't know it."""
     if name == "UTC":
         return UTC
-    from zoneinfo import ZoneInfo
-
     try:
         return ZoneInfo(name)
-    except (KeyError, ValueError, OSError):
+    except KeyError, ValueError, OSError:
         return None
 
 
@@ -207,16 +208,12 @@ def redirect_twisted() -> None:
     if _has_twisted:
         return
     _has_twisted = True
-    from twisted.logger import globalLogBeginner
-
     # redirectStandardIO would turn every print into a log record, and the console prints.
     observers: Any = [_observe]
     globalLogBeginner.beginLoggingTo(observers, discardBuffer=True, redirectStandardIO=False)
 
 
 def _observe(event: dict[str, Any]) -> None:
-    from twisted.logger import formatEvent
-
     # Twisted's level names: debug, info, warn, error, critical
     name = getattr(event.get("log_level"), "name", "info")
     level = LEVELS.get({"warn": "warning"}.get(name, name), logging.ERROR)

@@ -329,7 +329,7 @@ _SHARE_AT: Final = {INDEX[name]: INDEX[share] for name, share in UNCOUNTED.items
 class Counters:
     """One worker's counters, in a writable buffer (an mmap, a bytearray) of `BLOCK_SIZE_OCTETS`."""
 
-    def __init__(self, buffer: "bytearray | memoryview | object | None" = None):
+    def __init__(self, buffer: bytearray | memoryview | object | None = None):
         octets = memoryview(bytearray(BLOCK_SIZE_OCTETS) if buffer is None else buffer)  # type: ignore[arg-type]
         self._numbers = octets.cast("B").cast("Q")
 
@@ -353,7 +353,7 @@ class Counters:
         self.add(_LATENCY_SUM, latency_us * number)
 
     @property
-    def numbers(self) -> "memoryview[int]":
+    def numbers(self) -> memoryview[int]:
         """A zero-copy view of the counter values, in the order of `NAMES`."""
         return self._numbers
 

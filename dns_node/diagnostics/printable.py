@@ -86,7 +86,7 @@ def fit_to_terminal(text: str, stream: TextIO, *, may_break_indented: bool = Fal
     Indented lines, such as commands to copy, stay whole unless *may_break_indented*."""
     try:
         columns = os.get_terminal_size(stream.fileno()).columns
-    except (AttributeError, OSError, ValueError):  # A closed standard stream is None.
+    except AttributeError, OSError, ValueError:  # A closed standard stream is None.
         return text
     wrapper = textwrap.TextWrapper(columns, break_long_words=False, break_on_hyphens=False)
     lines = text.split("\n")

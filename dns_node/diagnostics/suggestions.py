@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Iterator
 from typing import Final
+lazy from difflib import get_close_matches
 
 _CHARACTERS_MAX: Final = 260
 _NAME_CHARACTERS: Final = "abcdefghijklmnopqrstuvwxyz0123456789-."
@@ -10,8 +11,6 @@ _NAME_CHARACTERS: Final = "abcdefghijklmnopqrstuvwxyz0123456789-."
 def nearest(typed: str, known: Iterable[str], likeness: float = 0.75) -> str:
     """Return the one of *known* that is closest to *typed*, or '' if none has the *likeness* (from
     0 to 1) or the same letters. Letter case and a final dot don't count."""
-    from difflib import get_close_matches  # slow to import, and only needed for errors
-
     word = typed[:_CHARACTERS_MAX].lower().removesuffix(".")
     names = {each.lower().removesuffix("."): each for each in known}
     labels = word.split(".")

@@ -90,7 +90,7 @@ class KvProtocol(Protocol):
 
     transport: Any
 
-    def __init__(self, interface: "KvListener", address: str):
+    def __init__(self, interface: KvListener, address: str):
         self._interface = interface
         self._address = address
         self._buffer = bytearray()

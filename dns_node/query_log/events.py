@@ -3,7 +3,7 @@
 from collections import deque
 from collections.abc import Callable, Sequence
 from enum import StrEnum
-from typing import Any, Generic, Protocol, TypeVar
+from typing import Any, Protocol
 
 import msgspec
 
@@ -75,13 +75,10 @@ class PartlyWrittenError(OSError):
         self.rest = rest
 
 
-_Item = TypeVar("_Item", bound=Event | Lines, contravariant=True)
-
-
-class Writer(Protocol[_Item]):
+class Writer[Item: Event | Lines](Protocol):
     """A destination for events. Called only from the ring's thread, and may block."""
 
-    def write(self, events: Sequence[_Item]) -> None:
+    def write(self, events: Sequence[Item]) -> None:
         """Write *events* to the destination. Raises OSError if they could not be written and are
         lost."""
         ...
@@ -99,7 +96,7 @@ class Sink(Protocol):
         ...
 
 
-class EventRing(Generic[_Item]):
+class EventRing[Item: Event | Lines]:
     """A bounded queue whose background thread, named *title*, passes query log events to *writer*.
     Adding an event never blocks or raises.
 
@@ -111,25 +108,25 @@ class EventRing(Generic[_Item]):
     def __init__(
         self,
         world: World,
-        writer: Writer[_Item],
+        writer: Writer[Item],
         title: str,
-        on_lost: "LostCallback",
+        on_lost: LostCallback,
         linger_s: float = 0,
-        prepare: Callable[[Sequence[Any]], Sequence[_Item]] = list,
+        prepare: Callable[[Sequence[Any]], Sequence[Item]] = list,
     ):
         self._writer, self._title, self._prepare = writer, title, prepare
         self._clock, self._linger_s = world.clock, linger_s
         self._places_filled = self._places_freed = 0  # Each is written by one thread only.
         self._on_lost = on_lost
-        self._events: deque[_Item] = deque()
+        self._events: deque[Item] = deque()
         self._wakeup = world.new_event()
         self._is_ending = self._must_probe = self._has_overflowed = False
-        self._unwritten: Sequence[_Item] = ()
+        self._unwritten: Sequence[Item] = ()
         self.error: OSError | None = None
         """Why the last write failed; None if it succeeded."""
         self._thread = world.start_thread(title, self._run)
 
-    def put(self, event: _Item) -> bool:
+    def put(self, event: Item) -> bool:
         """Queue *event*. Return False if the queue is full and the event was dropped."""
         if self._places_filled - self._places_freed >= RING_SIZE_MAX:
             self._has_overflowed = True
@@ -178,7 +175,7 @@ class EventRing(Generic[_Item]):
                 self._writer.close()
                 return
 
-    def _write(self, batch: Sequence[_Item]) -> int:
+    def _write(self, batch: Sequence[Item]) -> int:
         """Write *batch*, update `error`, and return the number of queries that are lost."""
         lost: Sequence[Any] = ()
         try:

@@ -91,5 +91,5 @@ def readable_record(text: str) -> str:
     try:
         rdata = bytes.fromhex(data.partition(" ")[2])
         return f"{mnemonic} {rdata_text(parse_type(mnemonic), rdata)}"
-    except (ParseError, ValueError):
+    except ParseError, ValueError:
         return text

@@ -21,7 +21,7 @@ class LogPrivacy(msgspec.Struct, frozen=True):
     without_clients: bool = False
 
     @classmethod
-    def of(cls, settings: Logging) -> "LogPrivacy":
+    def of(cls, settings: Logging) -> LogPrivacy:
         """Return the choices in *settings*."""
         return cls(settings.only_blocked, settings.without_clients)
 
@@ -35,7 +35,7 @@ class LogPrivacy(msgspec.Struct, frozen=True):
             return line
         try:
             values = _decode(line)
-        except (msgspec.DecodeError, UnicodeError):
+        except msgspec.DecodeError, UnicodeError:
             return b""  # A full disk has torn the line.
         zone = values.get("blocked_by")
         if self.only_blocked and zone in (None, REDIRECTING_ZONE):

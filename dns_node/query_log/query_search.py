@@ -192,7 +192,7 @@ def _open_all(paths: Iterable[str | Path], stack: contextlib.ExitStack) -> list[
 def _parse(line: bytes) -> LoggedQuery | None:
     try:
         return _decode(line)
-    except (msgspec.DecodeError, UnicodeError):
+    except msgspec.DecodeError, UnicodeError:
         return None
 
 

@@ -213,7 +213,7 @@ class ExtendedError(msgspec.Struct, frozen=True, gc=False, array_like=True):
 
     code: int
     text: str = ""
-    reason: "ExtendedError | None" = None
+    reason: ExtendedError | None = None
 
 
 class Step(msgspec.Struct, frozen=True, gc=False):

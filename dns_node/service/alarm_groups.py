@@ -3,7 +3,7 @@
 from collections.abc import Callable, Collection, Hashable, Mapping
 from itertools import islice
 from math import inf
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 from dns_node.diagnostics.alarm_text import AlarmText, summary_of
 from dns_node.diagnostics.messages import Hint
@@ -16,10 +16,8 @@ NAMED_MAX: Final = 20
 BURST_S: Final = 60.0
 """An item that fails this soon after another has joined the group probably has the same cause."""
 
-Item = TypeVar("Item", bound=Hashable)
 
-
-class AlarmGroup(Generic[Item]):
+class AlarmGroup[Item: Hashable]:
     """Decides which failing items, such as zones, share the alarm `AlarmKind.group` of *kind*.
 
     An item never moves into or out of the group while it fails, because that would look like the
@@ -56,7 +54,7 @@ class AlarmGroup(Generic[Item]):
             texts[self._kind.about_group()] = self._describe(describe(named[0]), named[1:])
         return texts
 
-    def fold(self: "AlarmGroup[str]", found: Mapping[Subject, str]) -> dict[Subject, str]:
+    def fold(self: AlarmGroup[str], found: Mapping[Subject, str]) -> dict[Subject, str]:
         """Like `texts`, for those of this kind among the alarms *found*. The rest is kept."""
         ours = {each.detail: text for each, text in found.items() if each.kind is self._kind}
         rest = {each: text for each, text in found.items() if each.kind is not self._kind}

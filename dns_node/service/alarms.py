@@ -9,14 +9,14 @@ from dataclasses import dataclass
 from enum import Enum, IntEnum, auto
 from functools import cached_property
 from types import MethodType
-from typing import Any, Final, Literal, Self, TypeVar
+from typing import Any, Final, Literal, Self
 
 from msgspec import Struct
 
 from dns_node.cluster.event import Event
 from dns_node.diagnostics.alarm_text import AlarmText, summary_of
 from dns_node.diagnostics.errors import DamageError, DnsNodeError, StoreError
-from dns_node.service.features import Features, Function, declare
+from dns_node.service.features import Features, declare
 from dns_node.system.world import Clock
 
 PlaceKind = Literal[
@@ -89,7 +89,7 @@ class AlarmKind:
     group: str = ""
     recheck_s: float = RECHECK_S
 
-    def about(self, detail: str = "", *, name: str | None = None) -> "Subject":
+    def about(self, detail: str = "", *, name: str | None = None) -> Subject:
         """Return the subject of the alarm about *detail*, such as a zone. If the kind's place has
         no name, it is given *name*, which defaults to *detail*."""
         place = self.place
@@ -99,7 +99,7 @@ class AlarmKind:
             return Subject(self.subject.replace("{}", detail), self, place, detail)
         return Subject(f"{self.subject} {detail}" if detail else self.subject, self, place, detail)
 
-    def about_group(self) -> "Subject":
+    def about_group(self) -> Subject:
         """Return the subject of the alarm that many items share."""
         place = Place("zones") if self.place and self.place.kind in _ZONE_PLACES else self.place
         return Subject(self.group, self, place, "")
@@ -175,7 +175,6 @@ DISK: Final = AlarmKind(
     recheck_s=QUICK_RECHECK_S,
 ).about()
 
-Result = TypeVar("Result")
 
 _log = logging.getLogger("dns_node.alarm")
 
@@ -290,7 +289,7 @@ class Alarms:
         retrying = " Retrying; see the log if this persists."
         self.note(subject, AlarmText.of(f"{task} fails: ", why, retrying))
 
-    async def watch(self, subject: Subject, work: Awaitable[Result]) -> Result:
+    async def watch[Result](self, subject: Subject, work: Awaitable[Result]) -> Result:
         """Return the result of *work*, which handles an event, and clear the alarm *subject*. An
         exception raises the alarm (see `note_failure`), and propagates."""
         try:
@@ -336,7 +335,7 @@ class AlarmCheck:
     may_begin: Callable[[Any], object] | None
 
 
-def alarm_check(
+def alarm_check[Function: Callable[..., Any]](
     *, may_begin: Callable[[Any], object] | None = None
 ) -> Callable[[Function], Function]:
     """Declare a method that returns alarm texts by `Subject`; an empty text means no alarm.

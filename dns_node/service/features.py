@@ -10,12 +10,9 @@ import inspect
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from types import MethodType, ModuleType
-from typing import Any, Final, TypeVar, cast
+from typing import Any, Final, cast
 
 Part = ModuleType | type
-Declaration = TypeVar("Declaration")
-Function = TypeVar("Function", bound=Callable[..., Any])
-Built = TypeVar("Built")
 
 _DECLARATIONS: Final = "declarations"
 
@@ -28,7 +25,7 @@ class Feature:
     parts: tuple[Part, ...]
 
 
-def declare(declaration: object) -> Callable[[Function], Function]:
+def declare[Function: Callable[..., Any]](declaration: object) -> Callable[[Function], Function]:
     """Return a decorator that adds *declaration* to a function or a method."""
 
     def decorate(function: Function) -> Function:
@@ -38,7 +35,7 @@ def declare(declaration: object) -> Callable[[Function], Function]:
     return decorate
 
 
-def declarations(
+def declarations[Declaration](
     features: Iterable[Feature], kind: type[Declaration]
 ) -> Iterator[tuple[Declaration, Callable[..., Any], Part]]:
     """Find the functions of *features* that are decorated with a declaration of type *kind*. Yield
@@ -71,7 +68,7 @@ class Features:
         for part in self._classes:
             self.get(part)
 
-    def get(self, part: type[Built]) -> Built:
+    def get[Built](self, part: type[Built]) -> Built:
         """Return the instance of the class *part*."""
         if part not in self._built:
             parameters = inspect.signature(part, eval_str=True).parameters.values()
@@ -96,14 +93,16 @@ class Features:
             )
         return False
 
-    def find(self, kind: type[Declaration]) -> list[tuple[Declaration, Callable[..., Any]]]:
+    def find[Declaration](
+        self, kind: type[Declaration]
+    ) -> list[tuple[Declaration, Callable[..., Any]]]:
         """Return (declaration, callable) for each function or method decorated with a *kind*."""
         return [
             (declaration, self._bind(function, part) if isinstance(part, type) else function)
             for declaration, function, part in declarations(self.listed, kind)
         ]
 
-    def methods(self, kind: type[Declaration]) -> list[tuple[Declaration, MethodType]]:
+    def methods[Declaration](self, kind: type[Declaration]) -> list[tuple[Declaration, MethodType]]:
         """Like `find`, but for methods only, and their classes are instantiated immediately."""
         return [
             (declaration, MethodType(function, self.get(cast(type, part))))

@@ -32,7 +32,7 @@ class HeldRemoval(NamedTuple):
     size: int
 
     @classmethod
-    def of(cls, *source: str, size: int) -> "HeldRemoval":
+    def of(cls, *source: str, size: int) -> HeldRemoval:
         """Return the removal whose source is identified by the words *source*."""
         return cls(quote(":".join(source), ":@", errors="replace")[:450], size)
 

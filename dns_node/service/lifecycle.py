@@ -4,7 +4,7 @@ import enum
 from collections.abc import Callable
 from typing import Any
 
-from dns_node.service.features import Features, Function, declare
+from dns_node.service.features import Features, declare
 
 
 class NodeEvent(enum.Enum):
@@ -32,7 +32,7 @@ class NodeEvent(enum.Enum):
     """The supervisor reported the end of a worker."""
 
 
-def on(event: NodeEvent) -> Callable[[Function], Function]:
+def on[Function: Callable[..., Any]](event: NodeEvent) -> Callable[[Function], Function]:
     """Declare a function or method without parameters as a hook for *event*.  A hook for
     `CAUGHT_UP` may be a coroutine function; it then runs in the background."""
     return declare(event)

@@ -86,7 +86,7 @@ def fallback_resolver(reactor: Any, api: NodeApi) -> FallbackResolver:
     async def resolve(host: str, result: Future[list[str]]) -> None:
         try:
             result.set_result(await find_addresses(api, parse_name(host)))
-        except (DnsNodeError, ValueError):  # A URL can have a host that is not a domain name.
+        except DnsNodeError, ValueError:  # A URL can have a host that is not a domain name.
             result.set_result([])
 
     def start(host: str) -> Future[list[str]]:

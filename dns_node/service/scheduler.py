@@ -15,7 +15,7 @@ from dns_node.cluster.replication.replica import Replica
 from dns_node.cluster.replication.ticker import Ticker, until_next
 from dns_node.diagnostics.errors import DamageError, StoreError
 from dns_node.service.alarms import Alarms, Audience, Place, Subject, failure_of, is_cluster_work
-from dns_node.service.features import Features, Function, declare
+from dns_node.service.features import Features, declare
 from dns_node.service.node import NodeApi
 
 BUSY_S: Final = 0.25
@@ -45,7 +45,7 @@ class Task:
     alarm: Subject
 
 
-def task(
+def task[Function: Callable[..., Any]](
     name: str,
     *,
     interval_s: float,

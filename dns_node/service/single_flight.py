@@ -1,7 +1,7 @@
 """Deduplicates concurrent calls of an expensive function (single flight)."""
 
 from collections.abc import Awaitable, Callable
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 from twisted.internet.defer import Deferred, ensureDeferred
 from twisted.python.failure import Failure
@@ -12,10 +12,8 @@ SHARE: Final = 4
 """A result is cached for at least this multiple of its run time, which caps the load at one
 fifth."""
 
-T = TypeVar("T")
 
-
-class SingleFlight(Generic[T]):
+class SingleFlight[T]:
     """Runs one computation at a time, shares it among concurrent callers, and briefly caches the
     result."""
 

@@ -2,7 +2,7 @@
 events."""
 
 from collections.abc import AsyncIterator, Callable, Iterable
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import msgspec
 from twisted.internet.task import deferLater
@@ -14,9 +14,6 @@ SORTED_AT_ONCE: Final = 2000
 """Number of extra items that `find_smallest` buffers between sorts; a sort takes about 1 ms."""
 SHORT_INPUT_MAX: Final = 4096
 """Maximum size of input that the reactor parses in one step, in characters or octets."""
-
-Result = TypeVar("Result")
-T = TypeVar("T", bound=tuple[Any, ...])
 
 
 class Slices:
@@ -36,7 +33,7 @@ class Slices:
         self._end_s = self._seconds() + self._slice_s
 
 
-async def in_slices(items: Iterable[Result | None], reactor: Any) -> AsyncIterator[Result]:
+async def in_slices[Result](items: Iterable[Result | None], reactor: Any) -> AsyncIterator[Result]:
     """Yield *items*, and yield to the reactor regularly. Items that are None are skipped; a slow
     iterator can produce them to give the reactor a chance to run."""
     slices = Slices(reactor)
@@ -50,17 +47,19 @@ def is_long(value: object) -> bool:
     """Return whether *value*, a part of a JSON request, is too long to be parsed in one step."""
     try:
         return len(msgspec.json.encode(value)) > SHORT_INPUT_MAX
-    except (UnicodeError, RecursionError):
+    except UnicodeError, RecursionError:
         return True  # The parser reports what is wrong.
 
 
-async def run_step(step: Callable[[], Result], reactor: Any, *, is_slow: bool) -> Result:
+async def run_step[Result](step: Callable[[], Result], reactor: Any, *, is_slow: bool) -> Result:
     """Return the result of *step*. It runs in a thread if it *is_slow*, so it must use neither
     the reactor nor a snapshot."""
     return await run_in_pool(reactor, step) if is_slow else step()
 
 
-async def find_smallest(items: Iterable[T | None], count: int, reactor: Any) -> list[T]:
+async def find_smallest[T: tuple[Any, ...]](
+    items: Iterable[T | None], count: int, reactor: Any
+) -> list[T]:
     """Return the *count* smallest of the *items* that `in_slices` yields, sorted."""
     found: list[T] = []
     async for item in in_slices(items, reactor):

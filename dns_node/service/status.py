@@ -3,17 +3,15 @@
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from dns_node.diagnostics.alarm_text import AlarmText
-from dns_node.service.features import Features, Function, declare
+from dns_node.service.features import Features, declare
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.zone_totals import count_zones
 from dns_node.transfers.backend_state import BackendState
 from dns_node.transfers.secondary_state import SecondaryState
-
-if TYPE_CHECKING:
-    from dns_node.cluster.replication.status import MemberRelease, ReplicaStatus
+lazy from dns_node.cluster.replication.status import MemberRelease, ReplicaStatus
 
 AWAY_S: Final = 60.0
 LAG_MAX: Final = 1000
@@ -46,7 +44,7 @@ class MemberStatus:
     lag: int
     silence_s: float
     is_connected: bool
-    release: "MemberRelease | None" = None
+    release: MemberRelease | None = None
 
     @property
     def version(self) -> str | None:
@@ -93,7 +91,7 @@ class NodeStatus:
 
     node: str
     version: str
-    replica: "ReplicaStatus"
+    replica: ReplicaStatus
     uptime_s: int
     alarms: tuple[str, ...] = ()
     store: StoreStatus | None = None
@@ -134,7 +132,9 @@ class Reported:
     field: str
 
 
-def reports(record: type, field: str) -> Callable[[Function], Function]:
+def reports[Function: Callable[..., Any]](
+    record: type, field: str
+) -> Callable[[Function], Function]:
     """Decorate a feature's method that supplies the value of *field* in the status class *record*,
     such as `NodeStatus`. The method takes no parameters."""
     return declare(Reported(record, field))
@@ -156,7 +156,7 @@ class ReportedFields:
         return {name: source() for name, source in self._sources.items()}
 
 
-def find_members(replica: "ReplicaStatus") -> tuple[MemberStatus, ...]:
+def find_members(replica: ReplicaStatus) -> tuple[MemberStatus, ...]:
     """Return the status of each member, as known to *replica*."""
     return tuple(
         MemberStatus(
@@ -172,7 +172,7 @@ def find_members(replica: "ReplicaStatus") -> tuple[MemberStatus, ...]:
     )
 
 
-def is_behind(replica: "ReplicaStatus", start_index: int) -> bool:
+def is_behind(replica: ReplicaStatus, start_index: int) -> bool:
     """Return whether *replica* lags more than ongoing writes can explain.
 
     *start_index* is the cluster's last log index when this node started. Until the replica has

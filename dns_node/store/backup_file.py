@@ -153,7 +153,7 @@ def is_sound(world: World, path: Path) -> bool:
     try:
         copy_out(path, read_tail(path).manifest, None)
         return not AuditProcess(path, world=world).wait()
-    except (InputError, StoreError):
+    except InputError, StoreError:
         return False
 
 

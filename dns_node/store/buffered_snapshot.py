@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from functools import wraps
 from operator import attrgetter
-from typing import Any, Final, TypeVar, cast
+from typing import Any, Final, cast
 
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
@@ -13,15 +13,13 @@ from dns_node.wire.rrset import Node, WireName
 RESULTS_MAX: Final = 64
 """Maximum number of cached results for each table."""
 
-_Read = TypeVar("_Read", bound=Callable[..., Any])
 
-
-def _cached(read: _Read, table: str) -> _Read:
+def _cached[Read: Callable[..., Any]](read: Read, table: str) -> Read:
     """Return the method *read*, with its results cached until *table* is written."""
     handle_of, name = attrgetter(table), read.__name__
 
     @wraps(read)
-    def cached(self: "BufferedSnapshot", *arguments: Any) -> Any:
+    def cached(self: BufferedSnapshot, *arguments: Any) -> Any:
         results, key = self.buffer.decoded[handle_of(self._tables)], (name, arguments)
         if key in results:
             return results[key]
@@ -30,7 +28,7 @@ def _cached(read: _Read, table: str) -> _Read:
         result = results[key] = getattr(LmdbSnapshot, name)(self, *arguments)
         return result
 
-    return cast(_Read, cached)
+    return cast(Read, cached)
 
 
 class BufferedSnapshot(LmdbSnapshot):

@@ -53,7 +53,7 @@ def _count_sound(
 
 def _common_length(one: list[bytes], other: list[bytes]) -> int:
     """Return the length of the common prefix of two lists."""
-    return sum(takewhile(bool, map(eq, one, other)))
+    return sum(takewhile(bool, map(eq, one, other, strict=False)))
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,7 +99,7 @@ class VerifiedTransaction:
         self.unverified.delete(key, db=db)
         self.unverified.delete(self._tags[db] + key, db=self._sums)
 
-    def cursor(self, table: Any) -> "VerifiedCursor":
+    def cursor(self, table: Any) -> VerifiedCursor:
         """Return an unpositioned cursor for *table*."""
         try:
             return VerifiedCursor(self.unverified, self.checksums, table)

@@ -139,7 +139,7 @@ class EntryList:
             return self._items[UNSPLIT].decode()
         return _join(self._items).decode() if self._items else None
 
-    def with_rows(self, rows: Rows) -> "EntryList":
+    def with_rows(self, rows: Rows) -> EntryList:
         """Return the list that results from writing *rows*."""
         new = EntryList(self.name)
         new._groups = dict(self._groups)

@@ -11,14 +11,14 @@ import ipaddress
 import re
 from functools import lru_cache
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple
+
+lazy import maxminddb
+lazy from maxminddb import InvalidDatabaseError, Reader
 
 from dns_node.dns.answer.views import NOWHERE, Place
 from dns_node.store.generation import GEO_COPY
 from dns_node.store.private_files import atomic_write
-
-if TYPE_CHECKING:
-    from maxminddb import Reader
 
 Stamp = tuple[int, int, int, int]
 """(inode, size, mtime, ctime) of a file; changes when the file is modified or replaced."""
@@ -114,26 +114,22 @@ def is_copy_intact(source: Path, data_directory: Path) -> bool:
         return False
 
 
-def _open(path: Path) -> "Reader":
-    import maxminddb  # Few nodes need it.
-
+def _open(path: Path) -> Reader:
     try:
         return maxminddb.open_database(path)
-    except (maxminddb.InvalidDatabaseError, ValueError):
+    except maxminddb.InvalidDatabaseError, ValueError:
         raise ValueError("it is not a complete database in MaxMind's format") from None
 
 
-def _check(reader: "Reader") -> GeoContents:
+def _check(reader: Reader) -> GeoContents:
     """Return a summary of the database, or raise ValueError. A large database has millions of
     networks, so only the first ones and a sample across the IPv4 space are read."""
-    from maxminddb import InvalidDatabaseError
-
     spread = (ipaddress.IPv4Address((number << 32) // _SAMPLES + 1) for number in range(_SAMPLES))
     try:
         records = [record for (_, record), _ in zip(reader, range(_SAMPLES), strict=False)]
         records += filter(None, map(reader.get, spread))
         kind = reader.metadata().database_type
-    except (InvalidDatabaseError, ValueError, TypeError):
+    except InvalidDatabaseError, ValueError, TypeError:
         raise ValueError("it is damaged") from None
     places = {_place_in(record, 0) for record in records} - {NOWHERE}
     if not places:
@@ -141,11 +137,9 @@ def _check(reader: "Reader") -> GeoContents:
     return GeoContents(kind, any(p.country for p in places), any(p.continent for p in places))
 
 
-def _read_place(reader: "Reader", address: bytes) -> Place:
+def _read_place(reader: Reader, address: bytes) -> Place:
     """Look up the geographic location of *address*. Raises ValueError if the database is damaged,
     or for an IPv6 address in an IPv4-only database."""
-    from maxminddb import InvalidDatabaseError
-
     try:
         return _place_in(*reader.get_with_prefix_len(ipaddress.ip_address(address)))
     except (InvalidDatabaseError, TypeError) as error:

@@ -215,7 +215,7 @@ class HistoryRow(msgspec.Struct, frozen=True, array_like=True):
         events = filter(None, map(Event.FORMER_OWNER.parse, self.others))
         return {parse_name(zone): owner for zone, owner in events}
 
-    def about(self, apex: WireName) -> "HistoryRow | None":
+    def about(self, apex: WireName) -> HistoryRow | None:
         """Return this row with the changes to other zones and to their zone files removed; None if
         the row does not concern the zone at *apex*."""
         zones = tuple(zone for zone in self.zones if zone.apex == apex)

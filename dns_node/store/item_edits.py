@@ -33,7 +33,7 @@ class ItemEdit(msgspec.Struct, frozen=True, array_like=True):
     id: str = ""
 
     @property
-    def opposite(self) -> "ItemEdit":
+    def opposite(self) -> ItemEdit:
         """The edit that undoes this one."""
         return ItemEdit(self.setting, self.after, self.before, self.id)
 

@@ -27,7 +27,7 @@ class KeyHistory(msgspec.Struct, frozen=True, array_like=True):
         """Return whether these totals are within *limits* (octets, rows)."""
         return self.octets <= limits[0] and self.rows <= limits[1]
 
-    def with_row(self, value: bytes, sign: int = 1) -> "KeyHistory":
+    def with_row(self, value: bytes, sign: int = 1) -> KeyHistory:
         """Return these totals with the row *value* added, or subtracted if *sign* is -1."""
         octets = max(0, self.octets + sign * space_of(value))
         return KeyHistory(self.kept_from, octets, max(0, self.rows + sign))

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator
 from heapq import merge
 from itertools import takewhile
 from operator import itemgetter
-from typing import Final, TypeVar
+from typing import Final
 
 from msgspec.structs import replace
 
@@ -22,14 +22,13 @@ from dns_node.wire.names import ancestors, is_wildcard
 from dns_node.wire.rrset import Node, RRset, WireName
 from dns_node.wire.rrtypes import DNAME, NS
 
-_Value = TypeVar("_Value")
-_Versions = list[tuple[int, _Value]]
+type _Versions[Value] = list[tuple[int, Value]]
 """The revisions that changed a value, in ascending order, each with the value before it."""
 
 _revision_of: Final = itemgetter(0)
 
 
-def _value_at(versions: _Versions[_Value], revision: int, latest: _Value) -> _Value:
+def _value_at[Value](versions: _Versions[Value], revision: int, latest: Value) -> Value:
     at = bisect_right(versions, revision, key=_revision_of)
     return versions[at][1] if at < len(versions) else latest
 
@@ -61,7 +60,7 @@ class _ChangedNames:
     def _changes_until(self, revision: int) -> int:
         return bisect_right(self._changes, revision, key=_revision_of)
 
-    def existing_keys(self, past: "PastSnapshot", zone_id: int) -> list[bytes]:
+    def existing_keys(self, past: PastSnapshot, zone_id: int) -> list[bytes]:
         """Return the sorted owner keys of the changed names that have records in *past*. The next
         call modifies the list."""
         start, end = sorted(map(self._changes_until, (self._revision, past.revision())))

@@ -35,7 +35,7 @@ class PastView:
             if not self._zone.node(owner):
                 yield owner, self._seen(owner, {})
 
-    def search_differences(self, other: "PastView") -> Iterator[WireName | None]:
+    def search_differences(self, other: PastView) -> Iterator[WireName | None]:
         """Yield, in any order, the owner names whose RRsets differ in *other*, which is the same
         view at another revision. Yield None for each other name examined."""
         edited = self.own | other.own
@@ -45,7 +45,7 @@ class PastView:
         for owner in edited:
             yield None if self._is_same(other, owner) else owner
 
-    def _is_same(self, other: "PastView", owner: WireName) -> bool:
+    def _is_same(self, other: PastView, owner: WireName) -> bool:
         return self.node(owner) == other.node(owner)
 
 

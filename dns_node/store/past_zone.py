@@ -109,7 +109,7 @@ class PastZone:
                 if stored.get(rrtype) != before:
                     yield RRsetDiff(owner, rrtype, before, stored.get(rrtype))
 
-    def search_differences(self, other: "PastZone") -> Iterator[WireName | None]:
+    def search_differences(self, other: PastZone) -> Iterator[WireName | None]:
         """Yield, in any order, the owner names whose RRsets differ in *other*, which is the same
         zone at another revision. Yield None for each other name examined."""
         if self.zone_id == other.zone_id:

@@ -42,7 +42,7 @@ def zone_of_entry(entry: bytes | str) -> WireName | None:
     """Return the zone that the JSON object *entry* names, if any."""
     try:
         return parse_name(msgspec.json.decode(entry, type=_Entry).zone)
-    except (msgspec.MsgspecError, ValueError):
+    except msgspec.MsgspecError, ValueError:
         return None
 
 

@@ -16,7 +16,7 @@ class ZoneTotals(msgspec.Struct, frozen=True, array_like=True):
     zones: int = 0
     records: int = 0
 
-    def after(self, old: bytes | None, new: bytes | None) -> "ZoneTotals":
+    def after(self, old: bytes | None, new: bytes | None) -> ZoneTotals:
         """Return the totals after a row of table `zones` changes from *old* to *new* (None: no
         row)."""
         records = _records(new) - _records(old)

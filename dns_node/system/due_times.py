@@ -4,12 +4,9 @@ import heapq
 from collections.abc import Hashable, Iterator
 from itertools import count
 from math import inf
-from typing import Generic, TypeVar
-
-Item = TypeVar("Item", bound=Hashable)
 
 
-class DueTimes(Generic[Item]):
+class DueTimes[Item: Hashable]:
     """One due time for each item, on any clock. Items with the same time keep their order."""
 
     def __init__(self) -> None:

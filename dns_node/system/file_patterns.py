@@ -5,9 +5,7 @@ import re
 import stat
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from fnmatch import fnmatchcase, translate
-from typing import Final, Literal, NamedTuple, TypeVar
-
-T = TypeVar("T")
+from typing import Final, Literal, NamedTuple
 
 _COPIES: Final = ("~", ".bak", ".orig")
 _RECOVERY_FOLDER: Final = "lost+found"
@@ -43,7 +41,7 @@ class FileSearch:
         self.searched: set[str] = set()
         self._describe = describe
 
-    def expand(
+    def expand[T](
         self, pattern: str, scan: Callable[[str, str], Iterable[tuple[str, T]]]
     ) -> Iterator[tuple[str, T]]:
         """Yield each path that matches the absolute *pattern*, with its details.

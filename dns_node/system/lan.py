@@ -13,6 +13,7 @@ from itertools import chain, islice
 from typing import Any, Final, NamedTuple
 
 from dns_node.config.devices_section import parse_address, parse_mac
+lazy from dns_node.system.rtnetlink import dump, parse
 
 _IFF_UP, _IFF_LOOPBACK, _IFF_NOARP = 0x1, 0x8, 0x80
 _ARPHRD_ETHER: Final = 1
@@ -87,8 +88,6 @@ class _NetworkTables:
         """The interfaces that are up, except loopback."""
         self._addresses: dict[object, tuple[str, str, int]] = {}
         self._routes: set[tuple[_Prefix, int]] = set()
-        from dns_node.system.rtnetlink import dump
-
         for message in chain(dump("LINK"), dump("ADDR")):
             self.apply(message)
         for protocol in (_RTPROT_KERNEL, _RTPROT_RA):  # A router with BGP has many other routes.
@@ -185,8 +184,6 @@ def _is_on_link(route: Any) -> bool:
 
 def read_neighbours() -> list[Neighbour]:
     """Return the neighbours whose MAC addresses the kernel knows. Raises OSError."""
-    from dns_node.system.rtnetlink import dump
-
     messages = (each for each in dump("NEIGH") if each["family"] in _FAMILIES)
     return [each for each in map(_parse_neighbour, messages) if each.mac]
 
@@ -229,8 +226,6 @@ class LanEvents:
     """
 
     def __init__(self, *, has_neighbours: bool):
-        from dns_node.system.rtnetlink import parse
-
         self._parse = parse
         self.socket = subscribe(has_neighbours=has_neighbours)  # First, so that no change is lost.
         self.has_neighbours = has_neighbours

@@ -29,7 +29,7 @@ def socket_address(host: str, port: int) -> tuple[str, int] | tuple[str, int, in
     try:
         index = int(interface) if interface.isdecimal() else socket.if_nametoindex(interface)
         socket.if_indextoname(index)
-    except (OSError, OverflowError, ValueError):
+    except OSError, OverflowError, ValueError:
         raise OSError(errno.ENODEV, f"there is no network interface {interface}") from None
     return address, port, 0, index
 

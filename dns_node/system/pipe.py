@@ -72,7 +72,7 @@ def send(end: socket.socket, message: dict[str, Any], attachment: bytes = b"") -
             return end.send(octets) > 0
         with open(write_memory_file("message", attachment), "rb") as file:
             return socket.send_fds(end, [octets], [file.fileno()]) > 0
-    except (BlockingIOError, ConnectionError):
+    except BlockingIOError, ConnectionError:
         return False
 
 
@@ -81,7 +81,7 @@ def receive_with_attachment(end: socket.socket) -> tuple[dict[str, Any], int | N
     Return None when there is no message."""
     try:
         octets, descriptors, _, _ = socket.recv_fds(end, MESSAGE_SIZE_OCTETS_MAX, 1)
-    except (BlockingIOError, ConnectionError):
+    except BlockingIOError, ConnectionError:
         return None
     for descriptor in descriptors:
         os.set_inheritable(descriptor, False)

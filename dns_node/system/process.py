@@ -88,7 +88,7 @@ def start_helper(
     stdin: int = subprocess.DEVNULL,
     stdout: int | None = None,
     stderr: int | None = None,
-) -> "subprocess.Popen[bytes]":
+) -> subprocess.Popen[bytes]:
     """Start a child process that runs *module*. Raises OSError if it can't be started.
 
     The helper inherits *descriptors* under the same numbers. Its call of `init_helper` returns the
@@ -138,7 +138,7 @@ def init_helper(title: str) -> dict[str, Any]:
     return start
 
 
-def start_isolated(module: str, descriptor: int, *words: str) -> "subprocess.Popen[bytes]":
+def start_isolated(module: str, descriptor: int, *words: str) -> subprocess.Popen[bytes]:
     """Run *module* with the arguments *descriptor* and *words*; raises OSError.
 
     The process inherits only *descriptor*, and writes to a pipe.  It gets none of this process's

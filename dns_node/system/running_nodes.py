@@ -117,5 +117,5 @@ def listening(data_dir: str) -> tuple[tuple[str, int], ...]:
         with open(os.path.join(data_dir, LOCK_NAME), encoding="ascii") as file:
             found = [line.split() for line in file][1:]
         return tuple((host, int(port)) for host, port in found)
-    except (FileNotFoundError, ValueError):  # The next start rewrites a damaged file.
+    except FileNotFoundError, ValueError:  # The next start rewrites a damaged file.
         return ()

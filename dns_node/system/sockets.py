@@ -155,9 +155,7 @@ def resolve_ports(addresses: Places, key: str = "query_loc") -> Places:
     return tuple(resolved)
 
 
-def bind_worker(
-    addresses: Places, encrypted: Mapping[str, Places] = frozendict()
-) -> WorkerSockets:
+def bind_worker(addresses: Places, encrypted: Mapping[str, Places] = frozendict()) -> WorkerSockets:
     """Return the sockets of one worker: a UDP and a TCP socket for each of *addresses*, and one
     socket for each address of each *encrypted* transport. All are non-blocking and bound with
     SO_REUSEPORT. TCP sockets don't listen yet.

@@ -43,7 +43,7 @@ def _read_unit() -> dict[str, str]:
     command = ["systemctl", "show", "--property=LoadState,ActiveState,StatusText", UNIT]
     try:
         shown = subprocess.run(command, capture_output=True, timeout=_TIMEOUT_S).stdout
-    except (OSError, subprocess.TimeoutExpired):
+    except OSError, subprocess.TimeoutExpired:
         return {}
     return dict(line.partition("=")[::2] for line in shown.decode(errors="replace").splitlines())
 

@@ -15,15 +15,14 @@ import threading
 import time
 from collections.abc import Callable, Coroutine, Generator, Iterable
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, Protocol, TypeVar
+from typing import Any, Protocol
+lazy import asyncio
+lazy from concurrent.futures import Executor, Future, ThreadPoolExecutor
+lazy from subprocess import Popen
 
-if TYPE_CHECKING:
-    from concurrent.futures import Executor, Future
-    from subprocess import Popen
-
-    from dns_node.system.forking import Child, ForkedHelper
-
-_Result = TypeVar("_Result")
+lazy from dns_node.system.forking import Child, ForkedHelper, start_child
+lazy from dns_node.system.monotonic_reactor import install_reactor
+lazy from dns_node.system.process import start_helper
 
 
 class Clock(Protocol):
@@ -70,14 +69,10 @@ class World:
     def install_reactor(self, *, is_monotonic: bool = True) -> Any:
         """Create the reactor of this process. Call this once, before anything needs a reactor.
         Unless it *is_monotonic*, its timers follow the Unix time."""
-        from dns_node.system.monotonic_reactor import install_reactor
-
         return install_reactor(is_monotonic=is_monotonic)
 
-    def run_async(self, main: Coroutine[Any, Any, _Result]) -> _Result:
+    def run_async[Result](self, main: Coroutine[Any, Any, Result]) -> Result:
         """Run *main* in a new event loop of asyncio."""
-        import asyncio
-
         return asyncio.run(main)
 
     # Threads. A plain `threading.Lock` is for sections in which the thread waits for nothing.
@@ -88,23 +83,19 @@ class World:
         thread.start()
         return thread
 
-    def new_pool(self, name: str, threads_max: int) -> "Executor":
+    def new_pool(self, name: str, threads_max: int) -> Executor:
         """Return a pool of threads."""
-        from concurrent.futures import ThreadPoolExecutor
-
         return ThreadPoolExecutor(threads_max, name)
 
-    def new_future(self) -> "Future[Any]":
+    def new_future(self) -> Future[Any]:
         """Return a future whose result a thread can wait for."""
-        from concurrent.futures import Future
-
         return Future()
 
     def new_event(self) -> threading.Event:
         """Return an event that is not set."""
         return threading.Event()
 
-    def new_queue(self) -> "queue.SimpleQueue[Any]":
+    def new_queue(self) -> queue.SimpleQueue[Any]:
         """Return an empty queue without a limit."""
         return queue.SimpleQueue()
 
@@ -138,11 +129,9 @@ class World:
             poll.register(each, select.POLLIN)
         return [each for each, _ in poll.poll(None if timeout_s is None else timeout_s * 1000)]
 
-    def read_output(self, write: Callable[[int], object], size_octets: int) -> "Generator[bytes]":
+    def read_output(self, write: Callable[[int], object], size_octets: int) -> Generator[bytes]:
         """Yield what *write(descriptor)* writes, in parts of *size_octets*, or raise its error.
         *write* must wait for nothing but the disk, because its thread is never simulated."""
-        from concurrent.futures import ThreadPoolExecutor
-
         reading, writing = os.pipe()
         with ThreadPoolExecutor(1) as pool, open(reading, "rb") as pipe:
             done = pool.submit(write, writing)
@@ -153,20 +142,14 @@ class World:
 
     # Processes
 
-    def start_helper(self, module: str, *arguments: Any, **streams: Any) -> "Popen[bytes]":
+    def start_helper(self, module: str, *arguments: Any, **streams: Any) -> Popen[bytes]:
         """Start a helper of the node process; see `process.start_helper`."""
-        from dns_node.system.process import start_helper
-
         return start_helper(module, *arguments, **streams)
 
-    def fork_helper(self, module: str, *arguments: Any) -> "ForkedHelper":
+    def fork_helper(self, module: str, *arguments: Any) -> ForkedHelper:
         """Start a helper of a command that `may_fork`; see `forking.ForkedHelper`."""
-        from dns_node.system.forking import ForkedHelper
-
         return ForkedHelper(module, *arguments)
 
-    def start_child(self, command: tuple[str, ...], *arguments: Any, **options: Any) -> "Child":
+    def start_child(self, command: tuple[str, ...], *arguments: Any, **options: Any) -> Child:
         """Start a child of the supervisor; see `forking.start_child`."""
-        from dns_node.system.forking import start_child
-
         return start_child(command, *arguments, **options)

@@ -6,6 +6,9 @@ import socket
 import ssl
 from typing import Final
 
+lazy from cryptography import x509
+lazy from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
+
 from dns_node.config.secondary_section import PIN
 from dns_node.transports.client_tls import client_context
 
@@ -30,7 +33,7 @@ def start_tls(connection: socket.socket, certificate: str) -> ssl.SSLSocket:
     try:
         if PIN + pin_of(wrapped.getpeercert(binary_form=True) or b"") != certificate:
             raise ValueError("the public key of its certificate does not match the configured pin")
-    except (OSError, ValueError):
+    except OSError, ValueError:
         wrapped.close()
         raise
     return wrapped
@@ -39,9 +42,6 @@ def start_tls(connection: socket.socket, certificate: str) -> ssl.SSLSocket:
 def pin_of(certificate: bytes) -> str:
     """Return the Base64 SHA-256 pin of the public key in the DER *certificate*.  Raises ValueError
     if the certificate is invalid."""
-    from cryptography import x509
-    from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
-
     key = x509.load_der_x509_certificate(certificate).public_key()
     octets = key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
     return base64.b64encode(hashlib.sha256(octets).digest()).decode()

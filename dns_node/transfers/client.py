@@ -181,7 +181,7 @@ def _connect(
     limits: TransferLimits,
     world: World,
     idle: IdleStreams | None,
-) -> "_Connection":
+) -> _Connection:
     """Send *query* to *primary* and return the connection. The source addresses are tried in turn
     until the primary accepts the query from one of them."""
     ask = partial(_Connection, primary, query, key, limits, world, idle)
@@ -226,11 +226,11 @@ class _Connection:
         try:
             self._stream.send(octets)
             self.first_message = self.read_message()
-        except (WireError, OSError, ValueError):
+        except WireError, OSError, ValueError:
             self._stream.close()
             raise
 
-    def __enter__(self) -> "_Connection":
+    def __enter__(self) -> _Connection:
         return self
 
     def __exit__(self, error: object, *_: object) -> None:

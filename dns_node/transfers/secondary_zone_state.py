@@ -63,7 +63,7 @@ def parse_state(octets: bytes) -> CopyState | None:
     """Undo `compose_state`; return None if *octets* are damaged."""
     try:
         return msgspec.json.decode(strip_checksum(octets), type=CopyState)
-    except (ValueError, msgspec.MsgspecError):
+    except ValueError, msgspec.MsgspecError:
         return None
 
 

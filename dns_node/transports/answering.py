@@ -199,7 +199,7 @@ class QueryReader(Protocol):
 
     local: Local
 
-    def take_pending(self, query: "FallbackQuery", waited_s: float, handover: object) -> None:
+    def take_pending(self, query: FallbackQuery, waited_s: float, handover: object) -> None:
         """Answer *query*; the other arguments are those of `Recurse`."""
         ...
 
@@ -296,7 +296,7 @@ class Answering:
                 self._has_store_fault = True
                 self.report("the store can't be read", error)
         basis = self.settings, self.reader, self.recursion, self.native, self._has_store_fault
-        if not self._replies_basis or any(map(is_not, basis, self._replies_basis)):
+        if not self._replies_basis or any(map(is_not, basis, self._replies_basis, strict=False)):
             self._replies_basis = basis
             self.doubt_replies()
         elif self._envelopes_s != int(self._now_s):  # Cookies have the time in seconds.
@@ -869,7 +869,7 @@ class Answering:
 
     def serve(
         self, socket: int, is_wildcard: bool, local: Local
-    ) -> "tuple[int, list[FallbackQuery]]":
+    ) -> tuple[int, list[FallbackQuery]]:
         """Let the native core answer the datagrams queued on a UDP socket. Return the number
         received, and the queries that fall back to `answer`, which need a new batch. Requires a
         native core."""
@@ -959,7 +959,7 @@ class Answering:
         """Have *send* called once with the reply to the query that has *ticket*."""
         self._tickets[ticket] = client, local, send
 
-    def send_resolved(self, replies: "list[TicketReply]") -> None:
+    def send_resolved(self, replies: list[TicketReply]) -> None:
         """Pass the *replies* that the native core has resolved to their connections."""
         flushes = self._flushes = []
         try:
@@ -972,7 +972,7 @@ class Answering:
                 except Exception as error:
                     self.report("replies could not be sent", error)
 
-    def _pass_replies(self, replies: "list[TicketReply]") -> None:
+    def _pass_replies(self, replies: list[TicketReply]) -> None:
         for ticket, reply, to_log in replies:
             try:
                 client, local, send = self._tickets.pop(ticket)
@@ -1036,7 +1036,7 @@ class Answering:
 
     def _log_answers(
         self,
-        answers: "list[AnsweredQuery]",
+        answers: list[AnsweredQuery],
         local: Local,
         transport: Transport,
         resolving_s: float | None = None,
@@ -1050,7 +1050,7 @@ class Answering:
                 Event(now_s, client, local, query, reply, "", resolving_s, Source(source), upstream)
             )
 
-    def log_resolved(self, answers: "list[ResolvedQuery] | None") -> None:
+    def log_resolved(self, answers: list[ResolvedQuery] | None) -> None:
         """Log queries that the native core answered after resolving them. Each item has the
         socket's descriptor, the seconds that the client waited, the upstream, and the query."""
         self._take_lines()

@@ -6,13 +6,15 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
+
+lazy from cryptography import x509
 
 from dns_node.transports.client_tls import client_context
 from dns_node.wire.transport import TLS, Transport
-
-if TYPE_CHECKING:
-    from dns_node.config.schema import Settings
+lazy from dns_node.config.schema import Settings
+lazy from dns_node.transports.quic_keys import explain_unusable_key
+lazy from dns_node.transports.quic_state import make_configuration
 
 TICKETS: Final = 1
 """Number of TLS session tickets issued after a handshake; DNS clients use one at a time."""
@@ -74,17 +76,14 @@ class Certificate:
             self._problem = str(error)
 
 
-def certificate_warnings(settings: "Settings") -> list[str]:
+def certificate_warnings(settings: Settings) -> list[str]:
     """Return a warning if QUIC is configured in *settings*, but can't use the type of the
     certificate's key."""
     has_quic = any(node.quic_loc or node.http3_loc for node in settings.nodes.values())
     section = "encrypted_dns" if settings.encrypted_dns.certificate else "http"
     path = getattr(settings, section).certificate
-    if has_quic and path:
-        from dns_node.transports.quic_keys import explain_unusable_key  # slow to import
-
-        if why := explain_unusable_key(path):
-            return [f"{section}: {why}"]
+    if has_quic and path and (why := explain_unusable_key(path)):
+        return [f"{section}: {why}"]
     return []
 
 
@@ -106,8 +105,6 @@ def explain_missing_chain(path: str, *, may_be_root: bool = False) -> str:
 def _find_missing_issuer(pem: bytes) -> tuple[str, bool]:
     """Return the issuer unless it is in *pem* or trusted here, and whether the certificate links to
     it, as those from a public intermediate do."""
-    from cryptography import x509  # Workers don't need it.
-
     chain = x509.load_pem_x509_certificates(pem)
     issuer, access = chain[0].issuer, x509.AuthorityInformationAccess
     if any(each.subject == issuer for each in chain):
@@ -133,8 +130,6 @@ def check_certificate(paths: Sequence[str]) -> str:
 
 def _make_context(paths: Sequence[str], transport: Transport) -> Any:
     if transport.is_quic:
-        from dns_node.transports.quic_state import make_configuration  # aioquic is large
-
         return make_configuration(paths, transport)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.minimum_version = ssl.TLSVersion.TLSv1_2  # RFC 9325 section 3.1.1

@@ -7,12 +7,15 @@ rejects the certificates of many private authorities, such as one made with `ope
 import ssl
 from collections.abc import Iterable
 from functools import cache
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
-if TYPE_CHECKING:
-    from aioquic.quic.configuration import QuicConfiguration
-    from cryptography.x509 import Certificate
-    from OpenSSL import SSL
+lazy from aioquic.quic.configuration import QuicConfiguration
+lazy from aioquic.tls import AlertBadCertificate
+lazy from cryptography.x509 import Certificate
+lazy from OpenSSL import SSL, crypto
+lazy from service_identity import CertificateError, VerificationError
+lazy from service_identity import cryptography as identity
+lazy from twisted.internet.abstract import isIPAddress, isIPv6Address
 
 WRONG_NAME: Final = "it is for another name"
 NOT_TRUSTED: Final = "it is expired, not yet valid or from an unknown issuer"
@@ -55,11 +58,9 @@ def redis_options(ca_file: str | None) -> dict[str, Any]:
     }
 
 
-def quic_configuration(alpn: Iterable[str], server_name: str) -> "QuicConfiguration":
+def quic_configuration(alpn: Iterable[str], server_name: str) -> QuicConfiguration:
     """Return the settings of a QUIC connection to *server_name*, whose certificate must come from
     an authority in the system's store."""
-    from aioquic.quic.configuration import QuicConfiguration  # Late, because it is slow to load.
-
     return QuicConfiguration(
         alpn_protocols=list(alpn),
         server_name=server_name,
@@ -69,17 +70,11 @@ def quic_configuration(alpn: Iterable[str], server_name: str) -> "QuicConfigurat
     )
 
 
-def _verify_chain(chain: "list[Certificate]", server_name: str | None) -> None:
+def _verify_chain(chain: list[Certificate], server_name: str | None) -> None:
     """Raise a TLS alert unless `client_context` would accept *chain* for *server_name*.
 
     aioquic's own check has the rules for public authorities, which most private ones break.
     """
-    from aioquic.tls import AlertBadCertificate
-    from OpenSSL import crypto
-    from service_identity import CertificateError, VerificationError
-    from service_identity import cryptography as identity
-    from twisted.internet.abstract import isIPAddress, isIPv6Address
-
     assert server_name
     try:
         if isIPAddress(server_name) or isIPv6Address(server_name):
@@ -99,9 +94,7 @@ def _verify_chain(chain: "list[Certificate]", server_name: str | None) -> None:
 
 
 @cache
-def health_check_context() -> "SSL.Context":
+def health_check_context() -> SSL.Context:
     """Return the context for health checks, which use Twisted's TLS. It does not verify
     certificates, because a check only asks whether the server works, and sends no secret."""
-    from OpenSSL import SSL  # Late, because it is slow to load.
-
     return SSL.Context(SSL.TLS_CLIENT_METHOD)

@@ -4,7 +4,7 @@ connections."""
 from collections import Counter, OrderedDict
 from collections.abc import Iterator
 from math import inf
-from typing import Any, Final, Generic, Protocol, TypeVar
+from typing import Any, Final, Protocol
 
 import msgspec
 from siphash24 import siphash24
@@ -36,7 +36,7 @@ class Connection(Protocol):
     """A connection that counts toward the limits. On each query it moves itself to the end of
     *neighbours*, which keeps the connections from its netblock ordered by idle time."""
 
-    neighbours: "OrderedDict[Any, Place]"
+    neighbours: OrderedDict[Any, Place]
     """The connections from the same netblock, the longest idle first."""
     active_s: float
     """The time of the last query."""
@@ -59,10 +59,7 @@ class Place(msgspec.Struct, frozen=True, gc=False):
     slot: int
 
 
-Held = TypeVar("Held", bound=Connection)
-
-
-class ConnectionLimits(Generic[Held]):
+class ConnectionLimits[Held: Connection]:
     """Tracks this worker's connections, and enforces node-wide limits using all workers' counts in
     the shared block. *limits* and *proxies* may be replaced at any time. This worker holds at most
     *own_max* connections, whatever the limits say.

@@ -76,7 +76,7 @@ class _Header(ctypes.Structure):
     _fields_ = (("message", _Message), ("length", ctypes.c_uint))
 
 
-def _column(array: "ctypes.Array[Any]", offset: int, code: str) -> "memoryview[int]":
+def _column(array: ctypes.Array[Any], offset: int, code: str) -> memoryview[int]:
     """Return the fields at *offset* in all items of *array*; *code* is their format."""
     size, stride = struct.calcsize(code), ctypes.sizeof(array[0])
     return memoryview(array).cast("B").cast(code)[offset // size :: stride // size]  # type: ignore[call-overload]

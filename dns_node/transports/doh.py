@@ -131,7 +131,7 @@ def _decode(text: bytes) -> bytes:
     text = unquote_to_bytes(text).rstrip(b"=")
     try:
         return base64.b64decode(text + b"=" * (-len(text) % 4), b"-_", validate=True)
-    except (binascii.Error, ValueError):
+    except binascii.Error, ValueError:
         return b""
 
 

@@ -87,7 +87,7 @@ class DohClient(ABC):
             self._parse(octets, results)
         except _ResponseError as error:
             self.is_closed, self.error = True, str(error)
-        except (H2Error, h11.ProtocolError):
+        except H2Error, h11.ProtocolError:
             self.is_closed, self.error = True, "the response is not valid HTTP"
         return results
 

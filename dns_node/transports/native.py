@@ -30,7 +30,7 @@ class NativeFaultError(Exception):
     """The native core panicked while answering a query; the message gives the location."""
 
 
-def configure_core(core: "Core", settings: AnswerSettings) -> None:
+def configure_core(core: Core, settings: AnswerSettings) -> None:
     """Apply *settings* to the native core, except for the cookie secrets, which the core reads from
     the node's shared memory."""
     core.configure(msgspec.json.encode(_needed_part(settings.config)))
@@ -51,13 +51,13 @@ def _needed_part(config: WorkerSettings) -> WorkerSettings:
     return replace(config, devices=tuple(devices), local_names=())
 
 
-def configure_neighbours(core: "Core", settings: AnswerSettings) -> None:
+def configure_neighbours(core: Core, settings: AnswerSettings) -> None:
     """Replace the native core's copy of the neighbour table."""
     core.configure_neighbours(settings.neighbours.networks.texts)
     core.update_neighbours(list(settings.neighbours.macs.items()))
 
 
-def configure_log(core: "Core", ignored: Ignored, node: str, worker: int) -> None:
+def configure_log(core: Core, ignored: Ignored, node: str, worker: int) -> None:
     """Have the native core compose lines of the query log. Call this after each
     `configure_core`."""
     core.configure_log(
@@ -70,7 +70,7 @@ def configure_log(core: "Core", ignored: Ignored, node: str, worker: int) -> Non
     )
 
 
-def configure_exchange(core: "Core", settings: AnswerSettings) -> None:
+def configure_exchange(core: Core, settings: AnswerSettings) -> None:
     """Tell the native core to leave expired and internal zones, transfers and updates to Python.
     Even without an exchange process, an update may be refused only after a catch-up."""
     core.configure_relay(True)
@@ -84,7 +84,7 @@ class NativeReader(LmdbSnapshot):
     A new reader holds no snapshot until `renew` is called.
     """
 
-    def __init__(self, core: "Core", data_directory: Path | str):
+    def __init__(self, core: Core, data_directory: Path | str):
         """Open the current generation; raises StoreError when there is none yet."""
         self._core = core
         self._data_directory = Path(data_directory)
@@ -134,7 +134,7 @@ class _TableNames:
 class _Rows:
     """Emulates, on the native core, the py-lmdb transaction that `LmdbSnapshot` uses."""
 
-    def __init__(self, core: "Core"):
+    def __init__(self, core: Core):
         self._core = core
 
     def get(self, key: bytes, default: bytes | None, table: bytes) -> bytes | None:
@@ -142,7 +142,7 @@ class _Rows:
         value = self._core.get(table, key)
         return default if value is None else value
 
-    def cursor(self, table: bytes) -> "_Cursor":
+    def cursor(self, table: bytes) -> _Cursor:
         """Return an unpositioned cursor."""
         return _Cursor(self._core, table)
 
@@ -150,7 +150,7 @@ class _Rows:
 class _Cursor:
     """Emulates a py-lmdb cursor for `LmdbSnapshot`; each move is a new key lookup."""
 
-    def __init__(self, core: "Core", table: bytes):
+    def __init__(self, core: Core, table: bytes):
         self._core, self._table = core, table
         self._row: tuple[bytes, bytes] | None = None
 

@@ -31,7 +31,7 @@ BUILT: Final = next(filter(Path.exists, _PLACES), _PLACES[0])
 """Where scripts/build-native has put the core, or will put it."""
 
 
-def load_core(environment: Mapping[str, str] = os.environ) -> "type[Core]":
+def load_core(environment: Mapping[str, str] = os.environ) -> type[Core]:
     """Return the native `Core` class. Raises NoNativeError if the extension is missing or unusable,
     or if *environment* selects the Python implementation."""
     core: type[Core] = load_module(environment.get(CHOICE_VARIABLE, "")).Core
@@ -39,11 +39,11 @@ def load_core(environment: Mapping[str, str] = os.environ) -> "type[Core]":
 
 
 def make_core(
-    core_class: "type[Core]",
+    core_class: type[Core],
     counters: int | None = None,
     limits: int | None = None,
     worker: int = 0,
-) -> "Core":
+) -> Core:
     """Instantiate the native core class *core_class* for the worker with the number *worker*.
     *counters* and *limits* are the file descriptors of the shared memory that holds its counters
     and its limits."""

@@ -70,7 +70,7 @@ class QuicConnection(ABC):
     """
 
     codes: ErrorCodes
-    neighbours: "OrderedDict[QuicConnection, Place]"
+    neighbours: OrderedDict[QuicConnection, Place]
 
     def __init__(
         self, port: QuicPort, state: QuicState, first_id: bytes, peer: Peer, ancillary: Ancillary,

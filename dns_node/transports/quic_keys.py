@@ -24,7 +24,7 @@ def explain_unusable_key(path: str) -> str | None:
     can, or if the file can't be read at all."""
     try:
         kind = _name_unusable_key(x509.load_pem_x509_certificate(Path(path).read_bytes()))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
     return kind and (
         f"the certificate {path} has a key of type {kind}, which QUIC can't use here: every "

@@ -91,7 +91,7 @@ class QuicFactory:
     def __init__(self, answering: Answering, reactor: Any, connections: ConnectionLimits[Any]):
         self.answering, self.reactor, self.connections = answering, reactor, connections
 
-    def listen(self, udp: socket.socket, certificate: Certificate, rng: Random) -> "QuicPort":
+    def listen(self, udp: socket.socket, certificate: Certificate, rng: Random) -> QuicPort:
         """Start serving QUIC on the bound socket *udp* with *certificate*, and return the new
         port."""
         port = QuicPort(udp, self, certificate, rng)

@@ -7,7 +7,7 @@ costs one dispatch for all its readable sockets.
 import contextlib
 import select
 from collections.abc import Callable
-from typing import Any, Final, Generic, TypeVar
+from typing import Any, Final
 
 from twisted.internet.interfaces import IReadDescriptor
 from zope.interface import implementer
@@ -15,11 +15,9 @@ from zope.interface import implementer
 SOCKETS_PER_BATCH_MAX: Final = 128
 """Maximum number of sockets that are served per reactor iteration."""
 
-Member = TypeVar("Member")
-
 
 @implementer(IReadDescriptor)
-class SocketSet(Generic[Member]):
+class SocketSet[Member]:
     """Calls *serve* with the members whose sockets are readable. It must not raise, or the
     *reactor* would stop watching all of them."""
 

@@ -10,7 +10,7 @@ import ipaddress
 import logging
 import socket
 from collections.abc import Callable, Sequence
-from typing import Final, TypeVar
+from typing import Final
 
 from dns_node.config.nodes import NodeSettings
 
@@ -19,7 +19,6 @@ ANY_SOURCE: Final = ""
 PEERS_MAX: Final = 10_000
 """Maximum number of servers for which the working source address is remembered."""
 
-_Result = TypeVar("_Result")
 _log = logging.getLogger("dns_node.sources")
 
 
@@ -34,7 +33,7 @@ class Sources:
         self._working: dict[str, str] = {}
 
     @classmethod
-    def of_node(cls, node: NodeSettings) -> "Sources":
+    def of_node(cls, node: NodeSettings) -> Sources:
         """Return the source addresses that the settings of *node* call for."""
         return cls(node.source_addresses, [address.host for address in node.query_loc])
 
@@ -63,9 +62,9 @@ class Sources:
             self._working.clear()
         self._working[peer] = source
 
-    def attempt(
-        self, peer: str, request: Callable[[str], _Result], errors: tuple[type[Exception], ...]
-    ) -> _Result:
+    def attempt[Result](
+        self, peer: str, request: Callable[[str], Result], errors: tuple[type[Exception], ...]
+    ) -> Result:
         """Call *request* with each candidate source address for *peer* in turn, and return the
         first result. An exception in *errors* moves on to the next address. If all addresses fail,
         raise the first error."""

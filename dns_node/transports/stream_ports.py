@@ -6,7 +6,7 @@ import socket
 from collections.abc import Callable
 from pathlib import Path
 from random import Random
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from dns_node.config.budget import client_connections_max
 from dns_node.config.encrypted_dns_section import EncryptedDns
@@ -17,10 +17,9 @@ from dns_node.transports.clients import parse_proxies
 from dns_node.transports.connection_limits import ConnectionLimits
 from dns_node.transports.tcp import TcpFactory
 from dns_node.wire.transport import ENCRYPTED, Transport
-
-if TYPE_CHECKING:
-    from dns_node.transports.certificate import Certificate
-    from dns_node.transports.quic_port import QuicPort
+lazy from dns_node.transports.certificate import Certificate, find_own_certificate
+lazy from dns_node.transports.quic_port import QuicPort
+lazy from dns_node.transports.tls import TlsFactory
 
 
 def _module_of(transport: Transport) -> Any:
@@ -71,9 +70,6 @@ class StreamPorts:
         """Read the certificate again if it has changed."""
         if self._certificate is None and not self._awaits_certificate:
             return
-        # The TLS library takes long to load.
-        from dns_node.transports.certificate import Certificate, find_own_certificate
-
         if self._certificate is None:
             wanted = [each for each in ENCRYPTED if self._waiting[each.name]]
             self._certificate = Certificate(wanted, self._report)
@@ -89,9 +85,7 @@ class StreamPorts:
     def _awaits_certificate(self) -> bool:
         return any(self._waiting[each.name] for each in ENCRYPTED)
 
-    def _listen_encrypted(self, certificate: "Certificate") -> None:
-        from dns_node.transports.tls import TlsFactory
-
+    def _listen_encrypted(self, certificate: Certificate) -> None:
         for transport in ENCRYPTED:
             if not self._waiting[transport.name]:
                 continue

@@ -61,9 +61,9 @@ class TcpConnection(Protocol):
     process.
     """
 
-    factory: "TcpFactory"
+    factory: TcpFactory
     transport: Any
-    neighbours: "OrderedDict[TcpConnection, Place]"
+    neighbours: OrderedDict[TcpConnection, Place]
 
     def __init__(self) -> None:
         self._buffer = bytearray()

@@ -52,7 +52,7 @@ class TlsConnection(Protocol):
         inner: Any,
         context: ssl.SSLContext,
         answering: Answering,
-        sockets: "SocketSet[TlsConnection]",
+        sockets: SocketSet[TlsConnection],
     ):
         self._inner, self._context = inner, context
         self._answering, self._counters = answering, answering.counters

@@ -2,7 +2,7 @@
 request."""
 
 from collections.abc import Callable
-from typing import Final, TypeVar
+from typing import Final
 
 from dns_node.diagnostics.metrics import INDEX
 from dns_node.dns.answer.client import Client
@@ -12,10 +12,8 @@ from dns_node.transports.framing import frame, take_message
 _QUERIES: Final = INDEX["queries_tcp"]
 _REPLIES: Final = INDEX["replies_tcp"]
 
-Request = TypeVar("Request")
 
-
-def answer_all(
+def answer_all[Request](
     answering: Answering,
     asked: list[tuple[Request, bytes]],
     client: Client,
@@ -68,7 +66,7 @@ def counted(answering: Answering, client: Client, send: Send) -> Send:
     return count_and_send
 
 
-def _answer_in_python(
+def _answer_in_python[Request](
     answering: Answering,
     asked: list[tuple[Request, bytes]],
     client: Client,

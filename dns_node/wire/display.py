@@ -55,7 +55,7 @@ def _u_label(a_label: str) -> str:
     try:
         text = a_label.removeprefix("xn--").encode().decode("punycode")
         is_valid = name_text(spell_name(text)) == f"{a_label}."
-    except (UnicodeError, ParseError):
+    except UnicodeError, ParseError:
         return a_label
     return text if is_valid and text.isprintable() and not _is_misleading(text) else a_label
 

@@ -127,7 +127,7 @@ def parse(
         answer, offset = reader.read_records(offset, answers)
         authority, offset = reader.read_records(offset, authorities)
         additional, offset = reader.read_records(offset, additionals, is_additional=True)
-    except (IndexError, struct.error):
+    except IndexError, struct.error:
         raise WireError("the message is cut short") from None
     if offset != len(octets) and not is_lenient:
         raise WireError("trailing data after the last record")

@@ -12,15 +12,13 @@ import re
 import string
 from collections.abc import Callable, Iterable
 from functools import lru_cache
-from typing import TYPE_CHECKING
 
 import msgspec
+lazy import dns.exception
+lazy import dns.name
 
 from dns_node.diagnostics.utf8 import describe_invalid_utf8
 from dns_node.wire.rrset import WireName
-
-if TYPE_CHECKING:
-    import dns.name
 
 ROOT: WireName = b"\0"
 NAME_OCTETS_MAX = 255
@@ -94,19 +92,15 @@ def split_instance(text: str, origin: bytes | None = None) -> tuple[str, str]:
     return "", text
 
 
-def dnspython_name(text: str, origin: bytes | None = None) -> "dns.name.Name":
+def dnspython_name(text: str, origin: bytes | None = None) -> dns.name.Name:
     """Parse *text* with dnspython, and raise its exceptions. A relative name stays relative;
     *origin* only helps to recognize a DNS-SD instance."""
-    import dns.name
-
     instance, rest = ("", text) if text.isascii() else split_instance(text, origin)
     name = dns.name.from_text(rest, None, dns.name.IDNA_2008_Practical)
     return dns.name.from_text(instance.encode(), name) if instance else name
 
 
 def _parse_with_dnspython(text: str, origin: bytes | None) -> bytes:
-    import dns.exception  # most processes never need it, and it takes long to load
-
     if not text:
         raise NameParseError("the name is empty")
     if text == ".":
@@ -127,8 +121,6 @@ def _parse_with_dnspython(text: str, origin: bytes | None) -> bytes:
 
 
 def _describe_error(error: Exception) -> str:
-    import dns.name
-
     match error:
         case dns.name.EmptyLabel():
             return "has an empty label (two dots in a row, or a leading dot)"
@@ -181,8 +173,6 @@ name_text: Callable[[WireName], str] = lru_cache(maxsize=1024)(_name_text)
 def _label_text(label: bytes) -> str:
     if _LABEL_PLAIN.issuperset(label):
         return label.decode("ascii")
-    import dns.name
-
     return dns.name.Name([label]).to_text()
 
 

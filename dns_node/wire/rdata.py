@@ -99,7 +99,7 @@ def parse_type(text: str) -> int:
     """
     try:
         return _known_type(text.upper())
-    except (dns.exception.DNSException, ValueError):
+    except dns.exception.DNSException, ValueError:
         pass
     letters = sorted(text.upper())
     swapped = (each.name for each in TYPES.values() if sorted(each.name) == letters)
@@ -239,7 +239,7 @@ def rdata_text(rrtype: int, rdata: bytes) -> str:
         text = _from_wire(rrtype, rdata).to_text(relativize=False)
         if rrtype in _PLAIN_TEXT or spell_master_rdata(rrtype, text, signatures=True) == rdata:
             return text
-    except (ParseError, dns.exception.DNSException, ValueError):
+    except ParseError, dns.exception.DNSException, ValueError:
         pass
     return _generic_text(rdata)
 

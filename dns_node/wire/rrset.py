@@ -32,7 +32,7 @@ class RRset(msgspec.Struct, frozen=True, array_like=True, gc=False):
         """The rdatas in their original case, for display and for responses."""
         return self.spelled_rdatas or self.rdatas
 
-    def with_ttl(self, ttl_s: int) -> "RRset":
+    def with_ttl(self, ttl_s: int) -> RRset:
         """Return the same records with another TTL."""
         return RRset(
             self.rrtype,
@@ -43,7 +43,7 @@ class RRset(msgspec.Struct, frozen=True, array_like=True, gc=False):
             self.spelled_rdatas,
         )
 
-    def with_signatures(self, signatures: tuple[bytes, ...]) -> "RRset":
+    def with_signatures(self, signatures: tuple[bytes, ...]) -> RRset:
         """Return the same records with other *signatures*."""
         return RRset(
             self.rrtype,

@@ -26,7 +26,7 @@ class ProcessorTime:
     user_s: float
     kernel_s: float
 
-    def __sub__(self, other: "ProcessorTime") -> "ProcessorTime":
+    def __sub__(self, other: ProcessorTime) -> ProcessorTime:
         return ProcessorTime(self.user_s - other.user_s, self.kernel_s - other.kernel_s)
 
     @property
@@ -182,7 +182,7 @@ class Moment:
     steal: int
 
     @classmethod
-    def now(cls, ours: set[int]) -> "Moment":
+    def now(cls, ours: set[int]) -> Moment:
         """Return it for all processes but *ours*."""
         ticks = {}
         for name in os.listdir("/proc"):
@@ -193,13 +193,13 @@ class Moment:
         first = Path("/proc/stat").read_text().splitlines()[0].split()
         return cls(ticks, int(first[8]))
 
-    def others_s(self, earlier: "Moment") -> float:
+    def others_s(self, earlier: Moment) -> float:
         """Return the seconds that other programs had since *earlier*."""
         return _TICK_S * sum(
             ticks - earlier.by_process.get(pid, 0) for pid, ticks in self.by_process.items()
         )
 
-    def steal_s(self, earlier: "Moment") -> float:
+    def steal_s(self, earlier: Moment) -> float:
         """Return the seconds that the host took since *earlier*."""
         return _TICK_S * (self.steal - earlier.steal)
 

@@ -189,7 +189,7 @@ def build(directory: Path) -> None:
             continue
         try:
             subprocess.run(["cc", "-O2", "-o", str(program), str(source)], check=True)
-        except (OSError, subprocess.CalledProcessError):
+        except OSError, subprocess.CalledProcessError:
             sys.exit("bench: a C compiler is needed; on Debian: apt install gcc libc6-dev")
 
 

@@ -224,7 +224,7 @@ def main(results: Path) -> None:
     """Print the selection, and write it into the folder *results*."""
     try:
         changed = changed_files()
-    except (OSError, subprocess.CalledProcessError):
+    except OSError, subprocess.CalledProcessError:
         sys.exit("scripts/test: --changed needs git and a clone. Run scripts/test without it.")
     selection = select(changed)
     _print_list("Changed files", changed)

@@ -114,7 +114,7 @@ class Terminal:
         assert self._reader is not None
         try:
             return self._reader.confirm(question)
-        except (EOFError, KeyboardInterrupt):
+        except EOFError, KeyboardInterrupt:
             return True
 
     def confirm_change(self) -> bool:

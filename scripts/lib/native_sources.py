@@ -11,6 +11,7 @@ from dataclasses import fields, is_dataclass
 from types import NoneType
 from typing import Annotated, Any, get_args, get_origin, get_type_hints
 
+from dns_node.config.key_documents import document_of
 from dns_node.config.worker_settings import WorkerSettings
 from dns_node.wire.edns import UDP_SIZE_OCTETS
 from dns_node.wire.transport import TRANSPORTS
@@ -49,7 +50,9 @@ def settings() -> str:
 def _add(section: type, found: dict[str, str]) -> None:
     """Put the definition of *section* into *found*, and those of the sections in it."""
     found[section.__name__] = ""
-    documents = {each.name: each.metadata.get("document", "") for each in fields(section)}
+    documents = {
+        each.name: each.metadata and document_of(section, each) for each in fields(section)
+    }
     ours, members, values = section(), "", ""
     for name, hint in get_type_hints(section, include_extras=True).items():
         if (kind := _kind(hint)) is None:

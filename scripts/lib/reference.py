@@ -10,6 +10,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, get_args, get_origin
 
 from dns_node.config.cluster_settings import QUIET, SETTINGS
+from dns_node.config.key_documents import document_of
 from dns_node.config.nodes import NodeEntry
 from dns_node.config.reverse_records import REVERSE_RECORDS, FollowedZone
 from dns_node.config.schedules import PERIOD_KEYS, Period
@@ -89,7 +90,11 @@ def _section(
     kind only lists its keys.
     """
     fields = _fields(section)
-    rows = [_key(path + name, field) for name, field in fields.items() if not _is_section(field)]
+    rows = [
+        _key(path + name, section, field)
+        for name, field in fields.items()
+        if not _is_section(field)
+    ]
     yield from (f"### {title}", "")
     if len(text.split()) > ECHO_WORDS_MAX:
         yield from (text, "")
@@ -107,7 +112,7 @@ def _section(
             title = f"`{here}`: one {ITEM_NAMES.get(here, 'item')}"
             yield from _section(title, "", f"{here}.N.", inner, described)
         elif inner:
-            text = field.metadata["document"] if _is_section(field) else ""
+            text = document_of(section, field) if _is_section(field) else ""
             yield from _section(f"`{here}`", text, f"{here}.", inner, described)
 
 
@@ -135,7 +140,7 @@ def _object_in(declared: Any) -> tuple[type | None, bool]:
     return None, False
 
 
-def _key(name: str, field: Field) -> tuple[str, str, str, str]:
+def _key(name: str, section: type, field: Field) -> tuple[str, str, str, str]:
     about = field.metadata
     default = _default(about["default"])
     is_shared = any(f"{name}.".startswith(f"{each}.") for each in ALL)
@@ -143,7 +148,7 @@ def _key(name: str, field: Field) -> tuple[str, str, str, str]:
     value = _abbreviated(about["shape"].expected)
     if about["default"] is None:
         value = value.removesuffix(", or null")
-    return f"`{name}`{change}", about["document"], value, default
+    return f"`{name}`{change}", document_of(section, field), value, default
 
 
 def _default(value: object) -> str:
@@ -163,14 +168,14 @@ def settings() -> Iterator[str]:
     rows = [
         (
             f"`{it.name}`",
-            it.document,
+            it.describe(),
             _abbreviated(it.shape.expected),
             _default(it.default),
         )
         for it in (*SETTINGS.values(), QUIET, REVERSE_RECORDS)
     ]
     for name, field in _fields(FollowedZone).items():
-        rows.append(_key(f"{REVERSE_RECORDS.name}.N.{name}", field))
+        rows.append(_key(f"{REVERSE_RECORDS.name}.N.{name}", FollowedZone, field))
     yield from table(("setting", "meaning", "value", "default"), rows)
 
 

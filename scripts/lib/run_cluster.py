@@ -60,7 +60,7 @@ class _Stopped(SystemExit):
 class RunningNode:
     """One node as a child process, and the thread that labels its lines."""
 
-    def __init__(self, node_id: str, words: list[str], cluster: "RunningCluster"):
+    def __init__(self, node_id: str, words: list[str], cluster: RunningCluster):
         self.node_id = node_id
         self._cluster = cluster
         self._unanswered: deque[queue.SimpleQueue[bool]] = deque()

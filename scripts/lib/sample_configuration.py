@@ -5,6 +5,7 @@ import json
 import textwrap
 from collections.abc import Iterator, Mapping
 
+from dns_node.config.key_documents import document_of
 from dns_node.config.nodes import NodeEntry
 from dns_node.config.schema import General
 
@@ -52,10 +53,10 @@ def _entries(section: type, examples: Mapping[str, object], indent: str) -> Iter
     """Yield for each key its description, its line, and an empty line."""
     for key, value in examples.items():
         field = _field(section, key)
-        comments = [field.metadata["document"]]
+        comments = [document_of(section, field)]
         if isinstance(value, dict):
             comments = [
-                f"{name}: {_field(field.type, name).metadata['document']}" for name in value
+                f"{name}: {document_of(field.type, _field(field.type, name))}" for name in value
             ]
         for comment in comments:
             prefix = f"{indent}// "

@@ -26,7 +26,7 @@ class Cleanup:
         ends nothing: the others are made all the same."""
         self._calls.callback(_attempt, call, *arguments)
 
-    def __enter__(self) -> "Cleanup":
+    def __enter__(self) -> Cleanup:
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -68,7 +68,7 @@ def sweep() -> None:
 def _is_gone(pid_hex: str) -> bool:
     try:
         command = Path(f"/proc/{int(pid_hex, 16)}/cmdline").read_bytes()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return True
     return b"python" not in command and b"pytest" not in command
 

@@ -132,7 +132,7 @@ class Client(threading.Thread):
                 process.write(f"SHOW {marker}.invalid\n")
                 process.out.wait_for(marker, before, 3.0)
                 return
-            except (OSError, ValueError, AssertionError):
+            except OSError, ValueError, AssertionError:
                 self._stop_all.wait(0.5)
 
     def _by_ctl(self, change: Change, operation: str, n: int | None = None) -> Outcome:

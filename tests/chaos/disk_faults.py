@@ -99,7 +99,7 @@ def _has_come_back(cluster: ChaosCluster, n: int) -> bool:
     try:
         revisions = [int(cluster.status(m)["revision"]) for m in cluster.processes]
         return int(cluster.status(n)["revision"]) + 50 > max(revisions)
-    except (AssertionError, OSError, KeyError, ValueError):
+    except AssertionError, OSError, KeyError, ValueError:
         return False
 
 

@@ -141,7 +141,7 @@ class ChaosCluster(Cluster):
         for n in self.network.nodes:
             try:
                 said = self.status(n).get("leader", "")
-            except (AssertionError, OSError):
+            except AssertionError, OSError:
                 continue
             if said.isdigit():
                 return int(said)

@@ -22,7 +22,7 @@ class Change:
     interface: str
     outcome: str = UNKNOWN
     reply: str = ""
-    removes: "Change | None" = None
+    removes: Change | None = None
 
 
 @dataclass

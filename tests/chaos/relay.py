@@ -70,7 +70,7 @@ async def relay(
                 there = await asyncio.wait_for(
                     asyncio.open_connection(f"{subnet}.{b + 1}", port), 5
                 )
-            except (OSError, TimeoutError):
+            except OSError, TimeoutError:
                 writer.transport.abort()
                 return
             await asyncio.gather(

@@ -34,7 +34,7 @@ def test_each_named_step_is_a_function_of_the_product(name: str) -> None:
     assert callable(found)
 
 
-def run_program(folder: Path) -> "subprocess.CompletedProcess[str]":
+def run_program(folder: Path) -> subprocess.CompletedProcess[str]:
     plain = environment()
     return subprocess.run(
         [sys.executable, "-c", PROGRAM],

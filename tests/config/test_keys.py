@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from dns_node.config import schema
+from dns_node.config.key_documents import document_of
 from dns_node.config.section import section_shape
 from dns_node.config.shared_settings import ALL
 from dns_node.config.typed_values import ParseContext, Shape
@@ -66,5 +67,5 @@ def test_the_reference_has_exactly_the_keys_that_are_accepted():
 
 
 def test_every_key_is_described_by_a_sentence():
-    for _, field in keys():
-        assert field.metadata["document"].endswith("."), field.name
+    for section, field in keys():
+        assert document_of(section, field).endswith("."), field.name

@@ -78,7 +78,7 @@ class SigningInvariants:
         kind = old[DNSKEY].rdatas, frozenset(each[16:18] for each in old[SOA].signatures)
         ends_s = now_s + old[DNSKEY].ttl_s, now_s + self._ttls_s[apex]
         version, *known_s = cached.get(kind, (old, 0, 0))
-        cached[kind] = version, *map(max, known_s, ends_s)
+        cached[kind] = version, *map(max, known_s, ends_s, strict=False)
         for version, keys_until_s, answers_until_s in cached.values():
             if now_s < keys_until_s:
                 is_valid = signatures.can_validate(apex, version, new)

@@ -167,7 +167,7 @@ class Cluster:
             self.processes[n] = NodeProcess([*self.wrapper, *PROGRAM, *words], self.folder, where)
         return self.processes[n]
 
-    def start_all(self, deadline_s: float = 60.0, zones: bool = True) -> "Cluster":
+    def start_all(self, deadline_s: float = 60.0, zones: bool = True) -> Cluster:
         """Start every node and wait until each says that it serves and has the zones of all.
 
         A new cluster makes its keys and its cookie secret a moment later. In real time, this waits

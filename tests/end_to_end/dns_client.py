@@ -163,7 +163,7 @@ class Sources:
         for source in self._sockets:
             source.close()
 
-    def __enter__(self) -> "Sources":
+    def __enter__(self) -> Sources:
         return self
 
     def __exit__(self, *_: object) -> None:

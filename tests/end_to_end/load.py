@@ -27,7 +27,7 @@ class Load:
     refused_queries: int = 0
     failed: list[str] = field(default_factory=list)
 
-    def begin(self) -> "Load":
+    def begin(self) -> Load:
         """Start two writers and two DNS clients."""
         self._stop = world().new_event()
         works = [(self._write, n) for n in range(WRITERS)] + [(self._ask, n) for n in range(2)]

@@ -90,7 +90,7 @@ def title(pid: int) -> str:
 class Lines:
     """The lines of one pipe, collected by a thread; a position in them is a plain number."""
 
-    def __init__(self, pipe: IO[bytes], beside: "Lines | None" = None):
+    def __init__(self, pipe: IO[bytes], beside: Lines | None = None):
         self._beside = beside
         self._lines: list[str] = []
         self._news = world().new_condition()

@@ -62,7 +62,7 @@ class Realm:
         eventually(lambda: self._run(*words), 30, "the KDC", 0.1, (subprocess.CalledProcessError,))
         return cache
 
-    def __enter__(self) -> "Realm":
+    def __enter__(self) -> Realm:
         return self
 
     def __exit__(self, *_: object) -> None:

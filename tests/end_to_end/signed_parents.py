@@ -50,7 +50,7 @@ class SignedDomain(Server):
         """Say whether it serves what was written last."""
         try:
             reply = dns.query.udp(dns.message.make_query(self.apex, "SOA"), self.address, 1)
-        except (OSError, dns.exception.DNSException):
+        except OSError, dns.exception.DNSException:
             return False
         return any(f" {self._serial} " in each.to_text() for each in reply.answer)
 
@@ -152,7 +152,7 @@ class Unbound(Server):
     def is_up(self) -> bool:
         try:
             dns.query.udp(dns.message.make_query(".", "SOA"), "127.0.0.1", 1, self.port)
-        except (OSError, dns.exception.DNSException):
+        except OSError, dns.exception.DNSException:
             return False
         return True
 

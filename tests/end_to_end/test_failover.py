@@ -66,7 +66,7 @@ class Network:
         query = dns.message.make_query(f"{uuid.uuid4()}.example", "A")
         try:
             return self.router.inside(lambda: dns.query.udp(query, address, timeout=0.5)).answer
-        except (OSError, dns.exception.Timeout):
+        except OSError, dns.exception.Timeout:
             return []
 
     def who_answers(self, address):
@@ -74,7 +74,7 @@ class Network:
         query = dns.message.make_query("id.server", "TXT", "CH")
         try:
             reply = self.router.inside(lambda: dns.query.udp(query, address, timeout=0.5))
-        except (OSError, dns.exception.Timeout):
+        except OSError, dns.exception.Timeout:
             return ""
         return reply.answer[0][0].strings[0].decode().removeprefix("node")
 

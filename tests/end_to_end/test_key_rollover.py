@@ -203,7 +203,7 @@ class Scene:
         query = dns.message.make_query("now.z.example", "TXT", want_dnssec=True)
         try:
             answer = dns.query.tcp(query, "127.0.0.1", 3, self.cluster.ports[leader]).answer
-        except (OSError, dns.exception.Timeout):
+        except OSError, dns.exception.Timeout:
             return 0.0
         signatures = (each[0] for each in answer if each.rdtype == dns.rdatatype.RRSIG)
         return next((each.inception + 3600 for each in signatures), 0.0)

@@ -181,7 +181,7 @@ class Flooder:
         self._port, self._address = port, address
         self._is_over = world().new_event()
 
-    def __enter__(self) -> "Flooder":
+    def __enter__(self) -> Flooder:
         self._thread = world().start_thread("flooder", self._run)
         return self
 

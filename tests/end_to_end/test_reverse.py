@@ -59,7 +59,7 @@ class Model:
             if address in data and name.endswith(zones) and not name.startswith("*")
         }
 
-    def after(self, entered: Records, restored: dict[str, str] | None = None) -> "Model":
+    def after(self, entered: Records, restored: dict[str, str] | None = None) -> Model:
         """Return the model with other records. UNDO gives addresses back to the *restored*."""
         new = Model(entered)
         for address in (a for a, place in PLACES.items() if (place, "PTR") not in entered):

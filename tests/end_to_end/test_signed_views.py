@@ -69,7 +69,7 @@ class Unbound(Server):
     def is_up(self) -> bool:
         try:
             return self.ask("ns", "A", 0.5) == "127.0.0.1"
-        except (OSError, dns.exception.DNSException):
+        except OSError, dns.exception.DNSException:
             return False
 
     def ask(self, name: str, rrtype: str, timeout_s: float = 10) -> str:

@@ -45,7 +45,7 @@ def has_zone(port: int) -> bool:
     """Say whether the node at *port* lets 127.0.0.1 copy the zone by now."""
     try:
         return any(dns.query.xfr("127.0.0.1", ZONE, port=port, timeout=10))
-    except (dns.exception.DNSException, OSError):
+    except dns.exception.DNSException, OSError:
         return False
 
 

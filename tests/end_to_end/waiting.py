@@ -2,18 +2,15 @@
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import TypeVar
 
 from tests.simulator.running import world
-
-Answer = TypeVar("Answer")
 
 _POLL_S = 0.02
 _LATE_POLL_S = 0.2
 """The pause grows to this during a long wait, since polling slows down what it waits for."""
 
 
-def eventually(
+def eventually[Answer](
     ask: Callable[[], Answer],
     deadline_s: float = 10.0,
     what: str = "",

@@ -40,7 +40,7 @@ class WebServer:
         self.requests: list[tuple[str, str]] = []
         self._server: Listener | None = None
 
-    def start(self) -> "WebServer":
+    def start(self) -> WebServer:
         """Listen."""
         outer = self
 

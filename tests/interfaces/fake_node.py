@@ -168,7 +168,7 @@ class FakeReplica:
 class FakeMembers:
     """Changes the member table of *node* without asking anybody."""
 
-    def __init__(self, node: "FakeNode"):
+    def __init__(self, node: FakeNode):
         self._node = node
 
     async def open_port(self) -> str:
@@ -203,7 +203,7 @@ class FakeMembers:
 class FakeMember:
     """The part of *node* in a cluster whose other member never answers."""
 
-    def __init__(self, node: "FakeNode"):
+    def __init__(self, node: FakeNode):
         self._node, self.replica, self.changes = node, node.replica, FakeMembers(node)
         self.keys, self.leading = SimpleNamespace(keys={}), SimpleNamespace(move=self._move)
         self.serve_statistics = lambda *_: SimpleNamespace(ask=self._ask)
@@ -306,7 +306,7 @@ class FakePoolMonitor:
 class CurrentFiles:
     """Stands for the zone files of *node*, which a test may replace after parts are built."""
 
-    def __init__(self, node: "FakeNode"):
+    def __init__(self, node: FakeNode):
         self._node = node
 
     def __getattr__(self, name: str) -> Any:

@@ -63,7 +63,7 @@ class InterfaceTest(TestCase):
         """Stop the door."""
 
 
-def in_thread(function: Callable[..., Any], *arguments: Any, **named: Any) -> "Deferred[Any]":
+def in_thread(function: Callable[..., Any], *arguments: Any, **named: Any) -> Deferred[Any]:
     """Run a blocking client."""
     return deferToThread(function, *arguments, **named)
 
@@ -273,7 +273,7 @@ class KvInterfaceTest(InterfaceTest):
                 link.sendall(octets)
                 while piece := link.recv(4096):
                     reply += piece
-        except (ConnectionResetError, BrokenPipeError):
+        except ConnectionResetError, BrokenPipeError:
             pass
         return reply.decode()
 

@@ -76,7 +76,7 @@ Interface = Callable[["OwnersTest"], Awaitable[Answer]]
 def line(text: str) -> Interface:
     """Return the door for a console line; FILE stands for a zone file of the zone."""
 
-    async def use(test: "OwnersTest") -> Answer:
+    async def use(test: OwnersTest) -> Answer:
         reply = await test.console.handle(text.replace("FILE", str(test.path)))
         return reply.exit_status == 0, " ".join(reply.lines)
 
@@ -86,7 +86,7 @@ def line(text: str) -> Interface:
 def http(method: str, target: str, body: object = None, file: str = "") -> Interface:
     """Return the door for a request with a token."""
 
-    async def use(test: "OwnersTest") -> Answer:
+    async def use(test: OwnersTest) -> Answer:
         octets = b"" if body is None else json.dumps(body).encode()
         content = BytesIO(file.encode()) if file else None
         headers = {"authorization": f"Bearer {test.token}"}
@@ -100,7 +100,7 @@ def http(method: str, target: str, body: object = None, file: str = "") -> Inter
 def panel(text: str = "", **fields: str) -> Interface:
     """Return the door for a request of a DirectAdmin server that owns none of the zones."""
 
-    async def use(test: "OwnersTest") -> Answer:
+    async def use(test: OwnersTest) -> Answer:
         wanted = urlencode({"domain": NAME, "hostname": "da2.example.org", **fields})
         secret = base64.b64encode(f"tester:{test.token}".encode()).decode()
         reply = await test.panels.answer(
@@ -118,7 +118,7 @@ def panel(text: str = "", **fields: str) -> Interface:
     return use
 
 
-async def by_update(test: "OwnersTest") -> Answer:
+async def by_update(test: OwnersTest) -> Answer:
     """Add a record by DNS UPDATE."""
     message = dns.update.UpdateMessage(NAME)
     message.add("new", 60, "A", "192.0.2.9")
@@ -130,7 +130,7 @@ async def by_update(test: "OwnersTest") -> Answer:
 def copy(origin: str) -> Interface:
     """Return the door for a new version from a primary server."""
 
-    async def use(test: "OwnersTest") -> Answer:
+    async def use(test: OwnersTest) -> Answer:
         with test.node.store.snapshot() as snapshot:
             zone = snapshot.zone(APEX)
         version = zone and (zone.zone_id, zone.serial)
@@ -152,7 +152,7 @@ def rows_with(address: str, serial: int = 1) -> tuple[tuple[WireName, RRset], ..
     )
 
 
-async def undo(test: "OwnersTest") -> Answer:
+async def undo(test: OwnersTest) -> Answer:
     """Take back the change that made the zone."""
     with test.node.store.snapshot() as snapshot:
         revision = snapshot.revision()

@@ -50,7 +50,7 @@ def test_every_round_is_timed_at_every_node_and_leaves_nothing() -> None:
     assert len(found.acknowledged_ms) == 4
     assert {node: len(times) for node, times in found.visible_ms.items()} == {"1": 4, "2": 4}
     assert all(time >= 0 for times in found.visible_ms.values() for time in times)
-    slowest = map(max, *found.visible_ms.values())
+    slowest = map(max, *found.visible_ms.values(), strict=False)
     expected = [sum(pair) for pair in zip(found.acknowledged_ms, slowest, strict=True)]
     assert found.everywhere_ms == pytest.approx(expected)
     assert control.names == set()

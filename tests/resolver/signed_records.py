@@ -49,7 +49,7 @@ class SignedRecords:
     inception_s: float = NOW_S - DAY_S
     expiration_s: float = NOW_S + 7 * DAY_S
     ttl_s: int = 3600
-    children: tuple["SignedRecords", ...] = ()
+    children: tuple[SignedRecords, ...] = ()
     digest: str = "SHA256"
     skips: tuple[tuple[str, int], ...] = ()
     is_signed: bool = True

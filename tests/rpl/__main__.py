@@ -76,7 +76,7 @@ def play(path: Path, options: argparse.Namespace) -> Result:
             return Result("failed", f"not over within {LIMIT_S:g} s")
         try:
             result = Result(**json.loads((Path(folder) / "result").read_text()))
-        except (OSError, ValueError):
+        except OSError, ValueError:
             text = said.decode(errors="replace").strip()
             return Result("failed", f"the player ended with {process.returncode}: {text[-800:]}")
     result.seconds = time.monotonic() - began_s

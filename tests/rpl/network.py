@@ -135,7 +135,7 @@ class Network:
             while True:
                 length = int.from_bytes(await reader.readexactly(2), "big")
                 self.heard(address, "tcp", await reader.readexactly(length), say)
-        except (asyncio.IncompleteReadError, OSError):
+        except asyncio.IncompleteReadError, OSError:
             writer.close()
 
     def heard(

@@ -185,7 +185,7 @@ def _without_comment(line: str) -> str:
 def _parse_range(number: int, words: list[str], lines: _Lines) -> Range:
     try:
         found = Range(int(words[1]), int(words[2]), words[3:])
-    except (IndexError, ValueError):
+    except IndexError, ValueError:
         raise ScenarioError(f"line {number}: RANGE_BEGIN FIRST LAST") from None
     for number, words, _ in lines:
         if words[0] == "ADDRESS" and len(words) > 1:
@@ -209,7 +209,7 @@ def _parse_step(number: int, words: list[str], lines: _Lines) -> Step:
     if kind == "TIME_PASSES":
         try:
             step.elapse_s = float(words[words.index("ELAPSE") + 1])
-        except (ValueError, IndexError):
+        except ValueError, IndexError:
             raise UnsupportedError(f"line {number}: TIME_PASSES ELAPSE SECONDS") from None
     if "ADDRESS" in words[3:-1]:
         step.address = words[words.index("ADDRESS") + 1]

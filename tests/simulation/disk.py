@@ -177,7 +177,7 @@ class Disk:
     def _is_lost(self, name: str) -> bool:
         return self._rng.random() < 0.5 if self.loses is None else self.loses(name)
 
-    def save(self) -> "SavedDisk":
+    def save(self) -> SavedDisk:
         """Return all that is on the disk now, as a snapshot of a virtual machine has it."""
         files = {
             path.relative_to(self.directory): path.read_bytes()
@@ -187,7 +187,7 @@ class Disk:
         contents = {name: each.copy() for name, each in self._contents.items()}
         return SavedDisk(files, contents, {path: each.octets for path, each in self.files.items()})
 
-    def go_back(self, saved: "SavedDisk"):
+    def go_back(self, saved: SavedDisk):
         """Replace everything by what *saved* has."""
         self.wipe()
         for path, octets in saved.files.items():

@@ -56,7 +56,7 @@ class Content:
         self.undurable: list[list[tuple[Table, bytes, bytes | None]]] = []
         self.kept: list[list[tuple[Table, bytes, bytes | None]]] = []
 
-    def copy(self) -> "Content":
+    def copy(self) -> Content:
         return Content(
             {name: Table(dict(t.rows)) for name, t in self.tables.items()}, self.transactions
         )
@@ -72,7 +72,7 @@ class Content:
 class Transaction:
     """It writes to copies of the tables: until it commits, no reader, copy or crash sees that."""
 
-    def __init__(self, environment: "Environment", table: Table | None):
+    def __init__(self, environment: Environment, table: Table | None):
         self._environment, self._table = environment, table
         self._copies: dict[Table, Table] = {}
         self._writes: list[tuple[Table, bytes, bytes | None]] = []

@@ -177,7 +177,7 @@ def test_e10_stock_a_command_of_some_lengths_never_arrives(stock):
             tick(a, b, c)
             try:
                 stock.deliver_all()
-            except (EOFError, pickle.UnpicklingError):
+            except EOFError, pickle.UnpicklingError:
                 broken.append(size)
     assert broken
     assert len(b.applied) < 25

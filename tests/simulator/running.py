@@ -15,11 +15,11 @@ from tests.worlds import WORLD
 if TYPE_CHECKING:
     from tests.simulator.simulation import Simulation
 
-_running: list["Simulation"] = []
+_running: list[Simulation] = []
 
 
 @contextmanager
-def simulating(seed: int) -> Iterator["Simulation"]:
+def simulating(seed: int) -> Iterator[Simulation]:
     """Run the block in a new simulation."""
     from tests.simulator.simulation import Simulation
 
@@ -30,7 +30,7 @@ def simulating(seed: int) -> Iterator["Simulation"]:
         _running.pop().close()
 
 
-def simulation() -> "Simulation | None":
+def simulation() -> Simulation | None:
     """Return the running simulation."""
     return _running[-1] if _running else None
 

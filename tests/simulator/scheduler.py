@@ -83,7 +83,7 @@ class Scheduler:
             try:
                 if not self._is_closed:
                     work()
-            except (SimulationEnded, SystemExit):
+            except SimulationEnded, SystemExit:
                 pass
             except BaseException:
                 threading.excepthook(threading.ExceptHookArgs((*sys.exc_info(), thread)))

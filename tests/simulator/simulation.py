@@ -43,7 +43,7 @@ class Process:
 
     module: str
     machine: Machine
-    parent: "Process | None" = None
+    parent: Process | None = None
     epoll: select.epoll = field(default_factory=select.epoll)
     due_s: float = inf
     stalled_until_s: float = 0.0
@@ -143,7 +143,7 @@ class Simulation:
             self._running = process
             try:
                 self._give_turn(process)
-            except (EOFError, ConnectionError):
+            except EOFError, ConnectionError:
                 self._end(process, has_exited=True)
             finally:
                 self._running = self._test

@@ -77,7 +77,7 @@ class WorkerProcess:
         before_start: Callable[[int], None] | None = None,
         encrypted: bool = False,
         quic: bool = False,
-        predecessor: "WorkerProcess | None" = None,
+        predecessor: WorkerProcess | None = None,
         is_forked: bool = True,
         memory_fd: int | None = None,
         **settings,

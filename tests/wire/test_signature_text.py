@@ -41,7 +41,7 @@ def text_of_dnspython(rrtype, rdata):
     try:
         text = dns.rdata.from_wire("IN", rrtype, rdata, 0, len(rdata)).to_text()
         return text if spell_master_rdata(rrtype, text, signatures=True) == rdata else None
-    except (ParseError, dns.exception.DNSException, ValueError):
+    except ParseError, dns.exception.DNSException, ValueError:
         return None
 
 

@@ -151,7 +151,7 @@ def _figures(body: kopf.Body) -> list[Any]:
         to = node(body["metadata"]["namespace"], body["metadata"]["name"])
         found: list[Any] = to.ask("GET", "/v1/stats")["members"]
         return found
-    except (NotThere, Refused):
+    except NotThere, Refused:
         return []
 
 

@@ -136,7 +136,7 @@ def _question(state: _ParserState) -> QueryOptions:
             raise UsageError(f"unexpected argument with -x: {positional[0]}")
         try:
             name = dns.reversename.from_address(state.reverse)
-        except (dns.exception.DNSException, ValueError):
+        except dns.exception.DNSException, ValueError:
             raise UsageError(f"{state.reverse} is not an IP address") from None
         return QueryOptions(name, dns.rdatatype.PTR)
     if not 1 <= len(positional) <= 3:
@@ -157,7 +157,7 @@ def _question(state: _ParserState) -> QueryOptions:
             continue
         try:
             rdtype = dns.rdatatype.from_text(upper)
-        except (dns.exception.DNSException, ValueError):
+        except dns.exception.DNSException, ValueError:
             raise UsageError(f"{word} is not a record type") from None
     return QueryOptions(name, rdtype, rdclass)
 

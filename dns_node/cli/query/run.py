@@ -26,6 +26,7 @@ from dns_node.cli.query.presentation import (
 from dns_node.cli.query.statistics import ReplyStatistics, summary
 from dns_node.diagnostics.printable import printable, say
 from dns_node.system.world import World
+lazy from dns_node.cli.query.trace import Tracer
 
 OK: Final = 0
 ERROR_RCODE: Final = 1
@@ -59,8 +60,6 @@ def run(words: Sequence[str], world: World) -> int:
 
 
 def _trace(options: QueryOptions, world: World) -> int:
-    from dns_node.cli.query.trace import Tracer  # dnspython's resolver is slow to import.
-
     tracer = Tracer(options, world)
     for line in tracer.lines():
         say(printable(line))

@@ -95,7 +95,7 @@ class Tracer:
         ]
         return self._addresses(names, message)
 
-    def _servers_of(self, message: dns.message.Message, referral: "dns.rrset.RRset") -> Servers:
+    def _servers_of(self, message: dns.message.Message, referral: dns.rrset.RRset) -> Servers:
         return self._addresses([rdata.target for rdata in referral], message)
 
     def _addresses(self, names: list[dns.name.Name], message: dns.message.Message) -> Servers:
@@ -129,7 +129,7 @@ class Tracer:
             ]
         try:
             answer = dns.resolver.resolve(name, "A", lifetime=self._options.timeout_s)
-        except (dns.exception.DNSException, OSError):
+        except dns.exception.DNSException, OSError:
             return []
         return [(name.to_text(), rdata.address) for rdata in answer]
 
@@ -142,10 +142,10 @@ class Tracer:
         query = query_octets(wanted, self._world.rng)
         try:
             return parse_reply(ServerExchange(address, wanted, self._world).ask(query).octets)
-        except (NoReply, Unreadable):
+        except NoReply, Unreadable:
             return None
 
-    def _ask_any(self, servers: Servers, name: dns.name.Name) -> "_StepResult":
+    def _ask_any(self, servers: Servers, name: dns.name.Name) -> _StepResult:
         query = query_octets(replace(self._options, name=name), self._world.rng)
         notes = []
         for server, address in servers[:SERVERS_MAX]:
@@ -172,7 +172,7 @@ class _StepResult:
 
 def _referral(
     message: dns.message.Message, name: dns.name.Name, zone: dns.name.Name
-) -> "dns.rrset.RRset | None":
+) -> dns.rrset.RRset | None:
     """Return the NS RRset in *message* that delegates *name* to a zone below *zone*, or None."""
     for rrset in message.authority:
         is_below = rrset.name != zone and rrset.name.is_subdomain(zone)

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Annotated
 
 import msgspec
+lazy import lmdb
 
 from dns_node.diagnostics.decoding_errors import describe_decoding_error
 from dns_node.diagnostics.errors import DnsNodeError, InputError, Problem
@@ -23,6 +24,10 @@ from dns_node.store.private_files import save_file
 from dns_node.store.rows import Member
 from dns_node.system.data_directory import is_restore_unfinished
 from dns_node.system.privileges import acting_as, service_user
+lazy from dns_node.cluster.members.node_key import read_key
+lazy from dns_node.store.audit_process import passes_audit
+lazy from dns_node.store.generation import current_generation, generation_path
+lazy from dns_node.store.reader import LmdbReader
 
 FILE_NAME = "node.json"
 FORMAT = 1
@@ -157,14 +162,6 @@ def replace_identity(data_directory: Path, identity: NodeIdentity) -> None:
 
 def _from_store(data_directory: Path) -> NodeIdentity | None:
     """Return the identity that the store has for this node's key, or None if it can't tell."""
-    # Slow to load, and rarely needed.
-    import lmdb
-
-    from dns_node.cluster.members.node_key import read_key
-    from dns_node.store.audit_process import passes_audit
-    from dns_node.store.generation import current_generation, generation_path
-    from dns_node.store.reader import LmdbReader
-
     with (
         suppress(DnsNodeError, lmdb.Error, OSError, ValueError),
         acting_as(service_user(str(data_directory), None)),

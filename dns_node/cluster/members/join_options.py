@@ -16,6 +16,8 @@ from dns_node.config.image import image_name
 from dns_node.config.launch import UNNAMED, Arguments, JoinOptions, Launch, prepare
 from dns_node.config.secret_input import SecretSpec, find_secret, read_secret
 from dns_node.diagnostics.errors import InputError, Problem
+lazy from dns_node.cluster.members.edge_names import is_site, make_edge_name
+lazy from dns_node.cluster.members.identity import find_node, has_joined, open_identity
 
 TOKEN: Final = SecretSpec("join token", "--token-file", "DNS_NODE_JOIN_TOKEN")
 JOIN: Final = SecretSpec("address of a cluster", "--join", "DNS_NODE_JOIN")
@@ -43,9 +45,6 @@ def with_name(arguments: Arguments, rng: Random) -> Arguments:
         return arguments
     if _joins_as_node_0(arguments):
         return replace(arguments, node_id="0")
-    from dns_node.cluster.members.edge_names import is_site, make_edge_name
-    from dns_node.cluster.members.identity import find_node
-
     site = os.environ.get(SITE, "")
     if site and not is_site(site):
         raise InputError([Problem(SITE, f"{site!r} is not 1 to 14 of a-z, 0-9 and -.")])
@@ -65,8 +64,6 @@ def _joins_as_node_0(arguments: Arguments) -> bool:
         node = prepare(replace(arguments, node_id="0", join="")).node
     except InputError:
         return False
-    from dns_node.cluster.members.identity import find_node, open_identity
-
     path = Path(node.data_dir)
     has_joined = find_node(path) == "0" and not open_identity(path).has_begun_alone
     return has_joined or not node.raft_loc.is_loopback
@@ -82,8 +79,6 @@ def check_alone(launch: Launch) -> Launch:
     arguments = launch.arguments
     if arguments.data_dir is None or arguments.config is not None or launch.join is not None:
         return launch
-    from dns_node.cluster.members.identity import open_identity
-
     path = Path(launch.node.data_dir)
     identity = open_identity(path) if (path / "node.json").exists() else None
     if identity is None or identity.has_begun_alone:
@@ -112,8 +107,6 @@ def with_token(launch: Launch, file: str | None, given: str = "") -> Launch:
     is_given = file is not None or _is_in_environment(TOKEN)
     if launch.join is None and not is_given:
         return launch
-    from dns_node.cluster.members.identity import has_joined
-
     if launch.join is not None and given and not is_given:
         return replace(launch, join=replace(launch.join, token=given))
     if has_joined(Path(launch.node.data_dir)):

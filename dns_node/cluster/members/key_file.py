@@ -62,7 +62,7 @@ def open_key_file(octets: bytes, passphrase: str, where: str) -> dict[str, bytes
     opening = AESGCM(_derive(passphrase, file.salt, file.log2_n))
     try:
         keys = parse_keys(opening.decrypt(file.nonce, file.sealed, _associated(file.cluster)))
-    except (InvalidTag, ValueError):
+    except InvalidTag, ValueError:
         raise _refusal(where, "the passphrase is wrong, or the file is damaged.") from None
     if not keys:
         raise _refusal(where, "holds no key.")
@@ -72,7 +72,7 @@ def open_key_file(octets: bytes, passphrase: str, where: str) -> dict[str, bytes
 def _parse(octets: bytes, where: str) -> _KeyFile:
     try:
         file = msgspec.json.decode(octets, type=_KeyFile)
-    except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
+    except msgspec.MsgspecError, UnicodeDecodeError, RecursionError:
         what = "is not a key file of this release, or is damaged."
         raise _refusal(where, what, "`dns-node key export FILE` writes one.") from None
     if file.version != 1:

@@ -86,7 +86,7 @@ class LeaderExchange:
         try:
             await channel.send(to.encode())
             return (await channel.receive(ANSWER_S)).decode(errors="replace")
-        except (ChannelClosedError, WireError):
+        except ChannelClosedError, WireError:
             return ""  # The request may have arrived.
         finally:
             channel.close()

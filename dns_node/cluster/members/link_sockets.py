@@ -82,7 +82,7 @@ class _Listening(_Link):
         super().dataReceived(data)
 
 
-def listen(reactor: Any, location: str, factory: Factory, key: LinkCredentials) -> "Deferred[Any]":
+def listen(reactor: Any, location: str, factory: Factory, key: LinkCredentials) -> Deferred[Any]:
     """Return a Deferred of the listening port. If the address is not available, the Deferred fails
     with an InputError that names the address and gives a hint."""
     try:
@@ -112,7 +112,7 @@ def _listen(reactor: Any, address: str, port: int, factory: Any) -> Any:
         return reactor.listenTCP(port, factory, backlog=BACKLOG)
 
 
-def connect(reactor: Any, location: str, factory: Factory, key: LinkCredentials) -> "Deferred[Any]":
+def connect(reactor: Any, location: str, factory: Factory, key: LinkCredentials) -> Deferred[Any]:
     """Return a Deferred of the connected protocol, before the TLS handshake.  Names are resolved
     outside the reactor's thread.  It fails with ValueError when *location* is malformed."""
     try:

@@ -252,7 +252,7 @@ class LocalMember:
                 self._reactor, self._record_cluster, self.identity.cluster_uuid, everybody
             )
 
-    def start(self) -> "Deferred[None]":
+    def start(self) -> Deferred[None]:
         """Start participating in the cluster, and listen if other nodes may connect.
 
         If the address is in use, the Deferred fails with InputError. A node that already belongs to

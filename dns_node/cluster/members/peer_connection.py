@@ -47,41 +47,41 @@ class ConnectionOwner(Protocol):
     reactor: Any
     key: LinkCredentials
 
-    def our_hello(self, connection: "PeerConnection") -> Hello:
+    def our_hello(self, connection: PeerConnection) -> Hello:
         """Return the hello, the frame in which this node describes itself, to send on
         *connection*."""
         ...
 
-    def may_start_handshake(self, connection: "PeerConnection") -> bool:
+    def may_start_handshake(self, connection: PeerConnection) -> bool:
         """Return whether to begin the TLS handshake; if not, the owner ends the connection."""
         ...
 
-    def connection_made(self, connection: "PeerConnection") -> None:
+    def connection_made(self, connection: PeerConnection) -> None:
         """Register the newly opened *connection*, whose peer is not authenticated yet."""
         ...
 
-    def hello_received(self, connection: "PeerConnection", theirs: Hello) -> None:
+    def hello_received(self, connection: PeerConnection, theirs: Hello) -> None:
         """Handle the peer's first hello or a later update."""
         ...
 
-    def data_received(self, connection: "PeerConnection", octets: bytes) -> None:
+    def data_received(self, connection: PeerConnection, octets: bytes) -> None:
         """Handle one data frame."""
         ...
 
-    def data_arriving(self, connection: "PeerConnection") -> None:
+    def data_arriving(self, connection: PeerConnection) -> None:
         """Note that a part of a frame has arrived."""
         ...
 
-    def refused(self, connection: "PeerConnection", refusal: PeerRefusal) -> None:
+    def refused(self, connection: PeerConnection, refusal: PeerRefusal) -> None:
         """Handle the peer's *refusal* to accept this node; the connection is closed afterwards."""
         ...
 
-    def report(self, connection: "PeerConnection", name: str, what: str) -> None:
+    def report(self, connection: PeerConnection, name: str, what: str) -> None:
         """Increment the fault counter *name* and log *what* the peer did; the connection is closed
         afterwards."""
         ...
 
-    def connection_lost(self, connection: "PeerConnection", reason: Failure) -> None:
+    def connection_lost(self, connection: PeerConnection, reason: Failure) -> None:
         """Note that the connection has ended; called once."""
         ...
 

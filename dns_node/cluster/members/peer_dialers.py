@@ -170,7 +170,7 @@ class PeerDialers:
         if peer in self._dialers:
             self._dialers[peer].failed()
 
-    def connect(self, location: str, factory: Factory) -> "Deferred[Any]":
+    def connect(self, location: str, factory: Factory) -> Deferred[Any]:
         """Return a Deferred of the protocol that connects to *location*."""
         dial = connect(self._reactor, location, factory, self._key)
         self._dials.add(dial)

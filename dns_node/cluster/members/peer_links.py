@@ -50,7 +50,7 @@ class _ConnectionFactory(Factory):
     noisy = False
 
     def __init__(
-        self, owner: "PeerLinks", node: str | None = None, kind: str = "raft", token: str = ""
+        self, owner: PeerLinks, node: str | None = None, kind: str = "raft", token: str = ""
     ) -> None:
         self._make = lambda: owner.make_connection(node, kind, token)
 
@@ -137,7 +137,7 @@ class PeerLinks:
 
     # Starting and stopping
 
-    def start(self) -> "Deferred[None]":
+    def start(self) -> Deferred[None]:
         """Listen, and start the timers.  The Deferred fails with InputError when the address is not
         available."""
         self._ticking.start()
@@ -166,7 +166,7 @@ class PeerLinks:
         """The 'host:port' where others reach this node, with the real port if 0 was given."""
         return self._location
 
-    def stop(self) -> "Deferred[None]":
+    def stop(self) -> Deferred[None]:
         """Close everything.  The Deferred fires when the last connection has ended.  Callbacks for
         connected peers are made before this returns, and none afterwards."""
         if self._is_stopped:

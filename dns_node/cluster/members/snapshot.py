@@ -445,7 +445,7 @@ def _read_partial(directory: Path) -> tuple[SnapshotManifest | None, int]:
     try:
         manifest = parse_snapshot_message((directory / "manifest").read_bytes())
         size_octets = (directory / "partial" / FILE_NAME).stat().st_size
-    except (OSError, WireError):
+    except OSError, WireError:
         return None, 0
     return (manifest, size_octets) if isinstance(manifest, SnapshotManifest) else (None, 0)
 

@@ -19,5 +19,5 @@ def acknowledged_octets(tls_transport: Any) -> int:
         handle = tls_transport.transport.getHandle()
         info = handle.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, _BYTES_ACKED.size)
         return int(_BYTES_ACKED.unpack(info)[0])
-    except (AttributeError, OSError, struct.error):
+    except AttributeError, OSError, struct.error:
         return 0  # The connection has ended, or the system lacks this counter.

@@ -155,7 +155,7 @@ class ViewShows(Condition, frozen=True, tag="shows"):
     @classmethod
     def now(
         cls, snapshot: StoreSnapshot, apex: WireName, view_name: str, owner: WireName, rrtype: int
-    ) -> "ViewShows":
+    ) -> ViewShows:
         """Build a precondition that the view's RRset remains as it is in *snapshot*."""
         header = snapshot.zone(apex)
         base = without_signing(None if header is None else snapshot.node(header.zone_id, owner))
@@ -207,7 +207,7 @@ class ZoneIsFrom(Condition, frozen=True, tag="from"):
     origin: str
 
     @classmethod
-    def of(cls, apex: WireName, owner: Owner) -> "ZoneIsFrom":
+    def of(cls, apex: WireName, owner: Owner) -> ZoneIsFrom:
         """Return the condition that the zone at *apex* is absent or belongs to *owner*."""
         return cls(apex, owner_prefix(owner))
 

@@ -29,11 +29,11 @@ class OverlayChange(Struct):
     overlay: Overlay
     edited: Mapping[WireName, Node]
     published: Mapping[WireName, Node]
-    outer: Sequence["OverlayChange"] = ()
+    outer: Sequence[OverlayChange] = ()
     is_whole: bool = False
 
     @property
-    def layers(self) -> Sequence["OverlayChange"]:
+    def layers(self) -> Sequence[OverlayChange]:
         """The writes to all edited rows from which the published rows are derived."""
         return (*self.outer, self)
 

@@ -65,7 +65,7 @@ def _guard(name: str) -> Callable[..., Any]:
         except FAULTS as error:
             raise damage(arguments) from error
 
-    def read(self: "_GuardedSnapshot", *arguments: Any) -> Any:
+    def read(self: _GuardedSnapshot, *arguments: Any) -> Any:
         try:
             found = getattr(self.snapshot, name)(*arguments)
         except FAULTS as error:

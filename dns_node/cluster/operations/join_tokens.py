@@ -144,7 +144,7 @@ def verify_claim(key: bytes, signature: bytes, signer: str, other: str) -> bool:
     try:
         public_key = Ed25519PublicKey.from_public_bytes(key)
         public_key.verify(signature, _statement(b"join", signer, other))
-    except (InvalidSignature, ValueError):
+    except InvalidSignature, ValueError:
         return False
     return True
 

@@ -9,11 +9,9 @@ import re
 from collections.abc import Mapping
 from contextlib import suppress
 from functools import cache
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import msgspec
-
-Note = TypeVar("Note", bound=msgspec.Struct)
 
 COMMENTS_MAX: Final = 100
 """Maximum number of lines in a comment."""
@@ -44,7 +42,7 @@ class RecordNote(msgspec.Struct, frozen=True, omit_defaults=True):
     ttl_s: int = 0
 
 
-def parse_note(value: str | None, kind: type[Note]) -> Note:
+def parse_note[Note: msgspec.Struct](value: str | None, kind: type[Note]) -> Note:
     """Return the note of type *kind* that is stored as *value*.  A field that is absent or
     malformed has its default."""
     decoders, fields = _field_decoders(kind), {}

@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Iterable, Iterator
-from typing import Final, Self, TypeVar
+from typing import Final, Self
 
 from msgspec.structs import replace
 
@@ -32,8 +32,6 @@ OVERLAYS_SINCE: Final = 3
 
 _NOT_IN_VIEWS: Final = OF_SIGNER | {SOA, ALIAS}
 _BAD_VIEW: Final = "the name of the view is malformed"
-
-_Operation = TypeVar("_Operation", bound=LogOperation)
 
 
 class _OverlayOperation(LogOperation, frozen=True):
@@ -347,7 +345,7 @@ def uses_default_ttl(operation: LogOperation) -> bool:
     return isinstance(edit, Add | Replace) and edit.ttl_s is None
 
 
-def with_default_ttl(operation: _Operation, ttl_s: int) -> _Operation:
+def with_default_ttl[Operation: LogOperation](operation: Operation, ttl_s: int) -> Operation:
     """Return *operation* with *ttl_s* as its default TTL, if it uses one."""
     if not uses_default_ttl(operation):
         return operation

@@ -64,7 +64,7 @@ def unseal(sealed: str, name: str, keys: Mapping[str, bytes]) -> bytes | None:
         octets = base64.b64decode(match[2], validate=True)
         nonce, hidden = octets[:NONCE_SIZE_OCTETS], octets[NONCE_SIZE_OCTETS:]
         return AESGCM(key).decrypt(nonce, hidden, name.encode())
-    except (InvalidTag, binascii.Error, ValueError):
+    except InvalidTag, binascii.Error, ValueError:
         return None
 
 

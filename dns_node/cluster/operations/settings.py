@@ -324,7 +324,7 @@ def _secondary_zones(value: str | None) -> frozenset[WireName]:
     try:
         entries = msgspec.json.decode(value or "[]", type=list[_SecondaryEntry])
         return frozenset(parse_name(each.zone) for each in entries)
-    except (msgspec.DecodeError, ParseError):
+    except msgspec.DecodeError, ParseError:
         return frozenset()
 
 

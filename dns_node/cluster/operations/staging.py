@@ -137,7 +137,7 @@ class StageRows(LogOperation, frozen=True, tag="rows"):
         rows: Iterable[tuple[WireName, tuple[RRset, ...]]],
         *,
         is_single: bool = False,
-    ) -> "StageRows":
+    ) -> StageRows:
         """Build the operation from (owner, RRsets) pairs."""
         return cls(stage, encode_rows(rows), is_single)
 

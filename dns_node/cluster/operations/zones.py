@@ -112,7 +112,7 @@ class PutSigned(LogOperation, frozen=True, tag="signed"):
     nodes: tuple[tuple[WireName, tuple[RRset, ...]], ...]
 
     @classmethod
-    def of(cls, apex: WireName, nodes: Mapping[WireName, Mapping[int, RRset]]) -> "PutSigned":
+    def of(cls, apex: WireName, nodes: Mapping[WireName, Mapping[int, RRset]]) -> PutSigned:
         """Build the operation from *nodes*, the signed RRsets by owner name and type."""
         return cls(apex, tuple((owner, tuple(node.values())) for owner, node in nodes.items()))
 

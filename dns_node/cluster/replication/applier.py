@@ -8,7 +8,7 @@ memory. Its only state is the applied index in the store: applied entries are ne
 import threading
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 from dns_node.cluster.operations.codec import parse_payload
 from dns_node.cluster.operations.command import Outcome, is_intact
@@ -28,7 +28,6 @@ HANDED_OCTETS_MAX = 16 * 1024
 at most `HANDED_OCTETS_MAX` octets added at a time."""
 
 Outcomes = list[tuple[bytes, Outcome]]
-_Result = TypeVar("_Result")
 
 
 class StateMachine(Protocol):
@@ -55,7 +54,7 @@ class StateMachine(Protocol):
         command.  A payload of None only advances the applied index."""
         ...
 
-    def run_trial(self, work: Callable[[Trial], _Result]) -> _Result:
+    def run_trial[Result](self, work: Callable[[Trial], Result]) -> Result:
         """Return the result of *work* on a trial, which leaves the store unchanged."""
         ...
 
@@ -231,8 +230,8 @@ class Applier:
 
         self._executor.submit(guarded)
 
-    def run_trial(
-        self, work: Callable[[Trial], _Result], on_end: Callable[[_Result], None]
+    def run_trial[Result](
+        self, work: Callable[[Trial], Result], on_end: Callable[[Result], None]
     ) -> None:
         """Run *work* in the executor on a trial, then call *on_end* with its result in the reactor.
         If *work* raises, replication stops."""

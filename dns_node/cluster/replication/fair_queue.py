@@ -8,7 +8,7 @@ are slow to apply, delays only itself.
 
 from collections import deque
 from dataclasses import dataclass
-from typing import Generic, Protocol, TypeVar
+from typing import Protocol
 
 OCTETS_MAX = 8 << 20
 """Maximum total cost of the queued commands, as computed by `operations.cost`."""
@@ -29,21 +29,18 @@ class Waiting(Protocol):
     load_octets: int
 
 
-_Item = TypeVar("_Item", bound=Waiting)
-
-
 @dataclass(slots=True)
-class _Subqueue(Generic[_Item]):
-    items: "deque[_Item] | _QueueSet[_Item]"
+class _Subqueue[Item: Waiting]:
+    items: deque[Item] | _QueueSet[Item]
     served_octets: int
     octets: int = 0
 
 
-class _QueueSet(Generic[_Item]):
+class _QueueSet[Item: Waiting]:
     """A set of named queues; the queue that has been served the least goes next."""
 
     def __init__(self) -> None:
-        self.queues: dict[str, _Subqueue[_Item]] = {}
+        self.queues: dict[str, _Subqueue[Item]] = {}
         self._served_octets: dict[str, int] = {}
         """The cost served so far to each name whose queue is currently empty."""
         self._level_octets = 0
@@ -61,7 +58,7 @@ class _QueueSet(Generic[_Item]):
             return queue.items.octets_of(*names)
         return queue.octets
 
-    def put(self, item: _Item, name: str, *names: str) -> None:
+    def put(self, item: Item, name: str, *names: str) -> None:
         """Add *item* to the queue *name*; *names* select a nested queue within it."""
         queue = self.queues.get(name)
         if queue is None:
@@ -74,12 +71,12 @@ class _QueueSet(Generic[_Item]):
             queue.items.put(item, *names)
         queue.octets += item.load_octets
 
-    def first(self) -> _Item:
+    def first(self) -> Item:
         """Return the next item without removing it."""
         items = self._next()[1].items
         return items[0] if isinstance(items, deque) else items.first()
 
-    def popleft(self) -> _Item:
+    def popleft(self) -> Item:
         """Remove and return the next item."""
         name, queue = self._next()
         item = queue.items.popleft()
@@ -91,7 +88,7 @@ class _QueueSet(Generic[_Item]):
             self._remember(name, queue.served_octets)
         return item
 
-    def _next(self) -> tuple[str, _Subqueue[_Item]]:
+    def _next(self) -> tuple[str, _Subqueue[Item]]:
         if len(self.queues) == 1:
             return next(iter(self.queues.items()))
         return min(self.queues.items(), key=lambda pair: pair[1].served_octets)
@@ -104,12 +101,12 @@ class _QueueSet(Generic[_Item]):
             self._served_octets = dict(known[len(known) // 2 :])
 
 
-class FairQueue(Generic[_Item]):
+class FairQueue[Item: Waiting]:
     """A queue that is fair between members, and between the actors of each member. Its length is
     the number of queued items."""
 
     def __init__(self) -> None:
-        self._members: _QueueSet[_Item] = _QueueSet()
+        self._members: _QueueSet[Item] = _QueueSet()
         self.octets = 0
         self.count = 0
 
@@ -124,17 +121,17 @@ class FairQueue(Generic[_Item]):
         own_octets = self._members.octets_of(node, actor)
         return own_octets > SHARE_OCTETS // ACTORS_PART or octets > 2 * OCTETS_MAX
 
-    def put(self, item: _Item) -> None:
+    def put(self, item: Item) -> None:
         """Add *item* to the queue for its member and actor."""
         self._members.put(item, item.node, item.actor)
         self.octets += item.load_octets
         self.count += 1
 
-    def first(self) -> _Item:
+    def first(self) -> Item:
         """Return the next item without removing it."""
         return self._members.first()
 
-    def take(self) -> _Item:
+    def take(self) -> Item:
         """Remove and return the next item."""
         item = self._members.popleft()
         self.octets -= item.load_octets

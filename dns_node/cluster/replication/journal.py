@@ -239,7 +239,7 @@ class Journal:
     def __len__(self) -> int:
         return len(self._sizes)
 
-    def __getitem__(self, item: "int | slice") -> Any:
+    def __getitem__(self, item: int | slice) -> Any:
         # The core asks for the last and the first entry dozens of times for each change.
         if item == -1 and self._recent:
             return self._recent[-1]

@@ -91,7 +91,7 @@ class _Wait:
     call, or with None once *is_over()* is true."""
 
     is_over: Callable[[], bool]
-    done: "Deferred[_Reply | None]"
+    done: Deferred[_Reply | None]
     leader: str = ""
 
 
@@ -227,7 +227,7 @@ class LeaderCalls:
 
     def _wait(
         self, is_over: Callable[[], bool], number: int | None = None, leader: str = ""
-    ) -> "Deferred[_Reply | None]":
+    ) -> Deferred[_Reply | None]:
         wait = _Wait(is_over, Deferred(), leader)
         self._waits[next(self._numbers) if number is None else number] = wait
         if self._timer is None:
@@ -309,7 +309,7 @@ class LeaderCalls:
         return self._handlers[call.method]
 
 
-def _parse(decoder: "msgspec.msgpack.Decoder[Any]", body: bytes) -> Any:
+def _parse(decoder: msgspec.msgpack.Decoder[Any], body: bytes) -> Any:
     try:
         return decoder.decode(body)
     except NOT_MSGPACK as error:

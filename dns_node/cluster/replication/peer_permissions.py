@@ -270,7 +270,7 @@ def find_founders(commands: Iterable[bytes]) -> Mapping[str, tuple[str, str]]:
                         return {
                             each.node: (each.fingerprint, each.role) for each in operation.members
                         }
-    except (CodecError, UnknownSchemaError):
+    except CodecError, UnknownSchemaError:
         return {}  # Applying the entry will report the problem.
     return {}
 

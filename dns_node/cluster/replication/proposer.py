@@ -9,7 +9,6 @@ NotTaken (certainly not applied), or Unknown (the command was forwarded and the 
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import TypeVar
 
 import msgspec
 from twisted.internet.defer import Deferred, ensureDeferred, succeed
@@ -61,8 +60,6 @@ OUTCOME_UNKNOWN_HINT = (
     "The change was submitted and may still be made; retry with the same operation id to find out."
 )
 
-_Frame = TypeVar("_Frame")
-
 
 class Forward(msgspec.Struct, frozen=True, array_like=True):
     """A command that a follower forwards to the leader."""
@@ -87,14 +84,14 @@ class _Pending:
     octets: bytes
     timeout_s: float
     deadline_s: float
-    answers: "list[Deferred[ProposalOutcome]]"
+    answers: list[Deferred[ProposalOutcome]]
     route: tuple[str, int] | None = None
     routed_s: float = 0.0
     attempt: int = 0
     """The number of the latest attempt."""
     attempts: set[int] = field(default_factory=set)
     refusal: str = ""
-    queued: "_Queued | None" = None
+    queued: _Queued | None = None
 
 
 @dataclass(slots=True, eq=False)
@@ -110,7 +107,7 @@ class _Queued:
     arrival: int = 0
 
 
-def _parse(body: bytes, kind: type[_Frame]) -> _Frame:
+def _parse[Frame](body: bytes, kind: type[Frame]) -> Frame:
     try:
         return msgspec.msgpack.decode(body, type=kind)
     except NOT_MSGPACK as error:
@@ -171,7 +168,7 @@ class Proposer:
 
     def propose(
         self, command: Command, deadline_s: float = DEADLINE_S, *, is_new: bool = False
-    ) -> "Deferred[ProposalOutcome]":
+    ) -> Deferred[ProposalOutcome]:
         """Propose *command* and return a Deferred of its outcome, which never fails.
 
         A command larger than a log entry is staged in pieces, and *deadline_s* then applies to each

@@ -112,7 +112,7 @@ class Envelope(msgspec.Struct, frozen=True, array_like=True):
     term: Number
     applied: Number
     durable_applied: Number
-    table: "tuple[int, tuple[tuple[str, int, int], ...]] | None"
+    table: tuple[int, tuple[tuple[str, int, int], ...]] | None
     kind: str
     body: bytes
     clock_ms: Number

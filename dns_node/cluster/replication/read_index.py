@@ -66,7 +66,7 @@ class _Batcher:
         self._waiting: list[Deferred[None]] = []
         self._is_running = False
 
-    def run(self, *arguments: Any) -> "Deferred[None]":
+    def run(self, *arguments: Any) -> Deferred[None]:
         """Return a Deferred that fires when the next run has finished. It fails if that run, or the
         run in progress, fails."""
         done: Deferred[None] = Deferred()
@@ -100,7 +100,7 @@ class ReadIndex:
         self._woken: Deferred[None] | None = None
         calls.register(METHOD, self._serve)
 
-    def catch_up(self, timeout_s: float) -> "Deferred[None]":
+    def catch_up(self, timeout_s: float) -> Deferred[None]:
         """Return when the local store has every change that was acknowledged before this call.
         Fails with NotServedError."""
         return self._reads.run(timeout_s)

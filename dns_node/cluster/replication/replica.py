@@ -455,7 +455,7 @@ class Replica:
 
     def install(
         self, swap: Callable[[], tuple[int, int]], voters: frozenset[str]
-    ) -> "Deferred[None]":
+    ) -> Deferred[None]:
         """Replace the store with a verified snapshot, and continue from there.  *swap* runs in the
         store's executor, puts the snapshot in place durably, and returns its (applied index, term),
         which must be newer unless this node `is_forked`.  *voters* are the voters at that index
@@ -507,7 +507,7 @@ class Replica:
         if self.is_open:
             self.memory.losses[self.node] = losses
 
-    def change_voter(self, node: str, is_added: bool) -> "Deferred[str]":
+    def change_voter(self, node: str, is_added: bool) -> Deferred[str]:
         """On the leader: add or remove one voter; only one change may be pending. The result is ''
         once the change is committed, otherwise the reason for the failure."""
         ended: Deferred[str] = Deferred()
@@ -548,7 +548,7 @@ class Replica:
 
     def propose(
         self, command: Command, deadline_s: float = DEADLINE_S, *, is_new: bool = False
-    ) -> "Deferred[ProposalOutcome]":
+    ) -> Deferred[ProposalOutcome]:
         """Propose *command* in this member's name and return a Deferred of its outcome.
 
         After Unknown, the command may still be applied. *deadline_s* applies to each log entry.
@@ -558,7 +558,7 @@ class Replica:
         self._pace.wake()
         return self.proposer.propose(command, deadline_s, is_new=is_new)
 
-    def wait_visible(self, revision: int, mode: str, deadline_s: float) -> "Deferred[Visible]":
+    def wait_visible(self, revision: int, mode: str, deadline_s: float) -> Deferred[Visible]:
         """Wait until *revision* is applied on ``all`` live members or on a ``quorum``, depending on
         *mode*, or for at most *deadline_s*. The result lists the members as (visible, not yet
         visible, unreachable)."""

@@ -18,7 +18,7 @@ from collections import deque
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import msgspec
 from twisted.internet.defer import Deferred
@@ -57,8 +57,6 @@ FAR_S: Final = 0.01
 """If the round trip to a majority is shorter than this, only one batch is under way at a time.
 Waiting then costs less than having more and smaller batches."""
 
-_Other = TypeVar("_Other")
-
 
 class TooLargeError(Exception):
     """The command for a request does not fit into an entry, and was not appended."""
@@ -72,7 +70,7 @@ class _Request:
     steps: Sequence[Callable[[LmdbSnapshot], object]]
     is_last: Callable[[object], bool]
     deadline_s: float
-    done: "Deferred[bool]" = field(default_factory=Deferred)
+    done: Deferred[bool] = field(default_factory=Deferred)
     """Fires with True if the request's batch produced a log entry, otherwise with False."""
     decisions: list[Any] = field(default_factory=list)
     """The result or exception of each step. A command is later replaced by its outcome."""
@@ -119,14 +117,14 @@ class Sequencer:
         self.batches = 0
         """The number of batches that were decided."""
 
-    async def decide(
+    async def decide[Other](
         self,
         node: str,
         actor: str,
         size_octets: int,
-        decide: Callable[[LmdbSnapshot], Command | _Other],
+        decide: Callable[[LmdbSnapshot], Command | Other],
         timeout_s: float,
-    ) -> Outcome | _Other:
+    ) -> Outcome | Other:
         """Call *decide* on a snapshot that includes all earlier requests, and return its result. If
         the result is a command, commit it and return its outcome instead.
 
@@ -139,15 +137,15 @@ class Sequencer:
             raise decision
         return decision
 
-    async def decide_steps(
+    async def decide_steps[Other](
         self,
         node: str,
         actor: str,
         size_octets: int,
-        steps: Sequence[Callable[[LmdbSnapshot], Command | _Other]],
+        steps: Sequence[Callable[[LmdbSnapshot], Command | Other]],
         timeout_s: float,
         is_last: Callable[[object], bool] = lambda decision: False,
-    ) -> list[Outcome | _Other | Exception]:
+    ) -> list[Outcome | Other | Exception]:
         """Like `decide`, for several *steps* in order, whose commands share one log entry.
 
         Return the results of the first steps, at least one. The others are not called if the batch

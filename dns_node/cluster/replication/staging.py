@@ -56,7 +56,7 @@ def _beside(command: Command, number: int, operation: StageSlice | RunStaged) ->
 
 
 async def propose_staged(
-    command: Command, octets: bytes, propose: Callable[[Command], "Deferred[ProposalOutcome]"]
+    command: Command, octets: bytes, propose: Callable[[Command], Deferred[ProposalOutcome]]
 ) -> ProposalOutcome:
     """Stage *command*, whose encoding is *octets*, then run it and return its outcome.
 

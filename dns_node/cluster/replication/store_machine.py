@@ -4,7 +4,6 @@ from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager, suppress
 from pathlib import Path
-from typing import TypeVar
 
 from dns_node.cluster.operations.apply_entry import apply_entry
 from dns_node.cluster.operations.codec import parse_payload
@@ -29,8 +28,6 @@ GARBAGE_SLICE_ROWS = 1000
 GARBAGE_SLICES = 10
 CATCH_UP_OCTETS = 1 << 20
 """Limit on the log entries that `catch_up` applies, because changes wait meanwhile."""
-
-_Result = TypeVar("_Result")
 
 
 class StoreMachine:
@@ -120,7 +117,7 @@ class StoreMachine:
         """Return a number that grows while a long job makes progress."""
         return self.writer.flushes
 
-    def run_and_roll_back(self, work: Callable[[WriteTransaction], _Result]) -> _Result:
+    def run_and_roll_back[Result](self, work: Callable[[WriteTransaction], Result]) -> Result:
         """Return the result of *work* on a transaction that is rolled back afterwards."""
         transaction = self.writer.begin()
         try:
@@ -128,10 +125,10 @@ class StoreMachine:
         finally:
             transaction.roll_back()
 
-    def run_trial(self, work: Callable[[Trial], _Result]) -> _Result:
+    def run_trial[Result](self, work: Callable[[Trial], Result]) -> Result:
         """Return the result of *work* on a trial, and keep the trial's entries for `apply`."""
 
-        def run(transaction: WriteTransaction) -> _Result:
+        def run(transaction: WriteTransaction) -> Result:
             trial = Trial(transaction, self._take_expected())
             result = work(trial)
             self._expected = self.writer.version, trial.entries

@@ -40,7 +40,7 @@ class Ticker:
         self.is_running = self.is_resting = False
 
     @classmethod
-    def every(cls, period_s: float, clock: Any, step: Callable[[], None]) -> "Ticker":
+    def every(cls, period_s: float, clock: Any, step: Callable[[], None]) -> Ticker:
         """Return a ticker that calls *step* at each multiple of *period_s*."""
         return cls(clock, step, lambda now_s: until_next(now_s, period_s))
 

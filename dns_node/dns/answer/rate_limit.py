@@ -111,7 +111,7 @@ class RateLimiter:
         """Apply *limits* from now on."""
         self.limits, self._exempt = limits, Networks(limits.exempt)
 
-    def accounts_of(self, address: str) -> "Accounts":
+    def accounts_of(self, address: str) -> Accounts:
         """Return the accounts that the UDP answers to *address* are charged to."""
         limits = self.limits
         if limits.mode == "off" or self._exempt.lists(address):
@@ -182,7 +182,7 @@ def hash_account(hash_key: bytes, block: bytes, kind: Kind, subject: WireName) -
 
 
 def charge(
-    cells: "memoryview[int]", account: int, now_us: int, cost_us: int, slip: int
+    cells: memoryview[int], account: int, now_us: int, cost_us: int, slip: int
 ) -> tuple[Verdict, bool]:
     """Charge *cost_us* of refill time to the bucket of *account*.  Return SEND, SLIP or DROP, and
     whether this is the first limited answer since the bucket was last full."""
@@ -204,13 +204,13 @@ def charge(
             return verdict, is_first
 
 
-def is_empty(cells: "memoryview[int]", account: int, now_us: int, rate_per_s: int) -> bool:
+def is_empty(cells: memoryview[int], account: int, now_us: int, rate_per_s: int) -> bool:
     """Return whether the bucket of *account* is empty, without charging it."""
     *_, missing_us = _find(cells, account, now_us)
     return missing_us + WINDOW_US // rate_per_s > WINDOW_US
 
 
-def debit(cells: "memoryview[int]", account: int, now_us: int, rate_per_s: int) -> bool:
+def debit(cells: memoryview[int], account: int, now_us: int, rate_per_s: int) -> bool:
     """Charge the bucket of *account* for an event that has already happened; it may be overdrawn by
     up to half its capacity.  Return whether the bucket is now empty for the first time since it was
     last full."""
@@ -223,7 +223,7 @@ def debit(cells: "memoryview[int]", account: int, now_us: int, rate_per_s: int) 
     return is_first
 
 
-def _find(cells: "memoryview[int]", account: int, now_us: int) -> tuple[int, int, int, int]:
+def _find(cells: memoryview[int], account: int, now_us: int) -> tuple[int, int, int, int]:
     """Return the index of the cell for *account*, the value found there, the account's value, and
     the bucket's deficit in microseconds.  An unknown account gets a full bucket and the cell to
     overwrite."""

@@ -58,7 +58,7 @@ class SharedBlock:
     """Access to the shared memory block in a writable *buffer* (an mmap or a bytearray).  *worker*
     is the number of the worker whose area this process writes, or None in the node process."""
 
-    def __init__(self, buffer: "bytearray | memoryview | object", worker: int | None = None):
+    def __init__(self, buffer: bytearray | memoryview | object, worker: int | None = None):
         octets = memoryview(buffer).cast("B")  # type: ignore[arg-type]
         found, self.hash_key = HEAD.unpack_from(octets)
         assert found == FORMAT, "unknown format of the shared memory block"
@@ -84,7 +84,7 @@ class SharedBlock:
         self.worker = worker
 
     @classmethod
-    def private(cls, hash_key: bytes = bytes(16)) -> "SharedBlock":
+    def private(cls, hash_key: bytes = bytes(16)) -> SharedBlock:
         """Return an unshared block for a single worker."""
         buffer = bytearray(block_size_octets(1))
         head = compose_head(hash_key)

@@ -104,7 +104,7 @@ class ZoneKey:
             self._is_loaded = True
             try:
                 self._check = _load(self.algorithm, self.rdata[4:])
-            except (ValueError, IndexError, OverflowError, UnsupportedAlgorithm):
+            except ValueError, IndexError, OverflowError, UnsupportedAlgorithm:
                 self._check = None
         return self._check is not None
 
@@ -115,7 +115,7 @@ class ZoneKey:
         assert self._check is not None
         try:
             self._check(signature, data)
-        except (InvalidSignature, ValueError, OverflowError, UnsupportedAlgorithm):
+        except InvalidSignature, ValueError, OverflowError, UnsupportedAlgorithm:
             return False
         return True
 
@@ -239,7 +239,7 @@ class Algorithms(msgspec.Struct, frozen=True):
     digests: frozenset[int] = DIGEST_TYPES
 
     @classmethod
-    def chosen(cls, accepts_sha1: bool) -> "Algorithms":
+    def chosen(cls, accepts_sha1: bool) -> Algorithms:
         """Return the supported algorithms, including the SHA-1 signature algorithms if
         *accepts_sha1*."""
         return cls(ALGORITHMS | SHA1_ALGORITHMS) if accepts_sha1 else cls()

@@ -233,7 +233,7 @@ class Signer:
         return tuple(sorted(found))
 
     def _find(
-        self, key: "LoadedKey", owner: WireName, rrset: RRset, known: tuple[bytes, ...]
+        self, key: LoadedKey, owner: WireName, rrset: RRset, known: tuple[bytes, ...]
     ) -> bytes | None:
         """Return the signature in *known* that *key* made, unless it is due for renewal."""
         for rdata in known:
@@ -246,7 +246,7 @@ class Signer:
                 return rdata
         return None
 
-    def _make(self, key: "LoadedKey", owner: WireName, rrset: RRset) -> bytes:
+    def _make(self, key: LoadedKey, owner: WireName, rrset: RRset) -> bytes:
         label_count, spread = _describe_owner(owner)
         period = self._lifetime.period(self._now, spread).compose()
         head = _HEAD.pack(

@@ -59,7 +59,7 @@ def read_zone_file(
     allowance: ReadBudget | None = None,
     text: str | None = None,
     may_be_legacy: bool = True,
-    records: "ZoneRecords | None" = None,
+    records: ZoneRecords | None = None,
     was_loaded: Callable[[WireName], bool] = lambda zone: False,
     tables: TableDefaults | None = None,
 ) -> list[ZoneContents]:

@@ -171,7 +171,7 @@ def _read_digest(rrtype: int, text: str) -> bytes | None:
     try:
         head = b"".join(int(n).to_bytes(size) for n, size in zip(numbers, sizes, strict=True))
         return head + bytes.fromhex(digits)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None
 
 

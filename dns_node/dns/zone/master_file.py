@@ -7,7 +7,7 @@ reports all of them; dnspython still reads the data of each record.
 import os
 import re
 from collections.abc import Callable
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.suggestions import nearest
@@ -48,7 +48,6 @@ from dns_node.wire.rrtypes import NS, PTR, SOA
 if TYPE_CHECKING:
     from dns_node._native import ZoneRecords
 
-T = TypeVar("T")
 
 INCLUDE_DEPTH_MAX = 8
 INCLUDES_MAX = 10_000
@@ -67,7 +66,7 @@ def read_master_file(
     limits: ZoneLimits = DEFAULT_LIMITS,
     is_evaluated: bool = True,
     allowance: ReadBudget | None = None,
-    records: "ZoneRecords | None" = None,
+    records: ZoneRecords | None = None,
     was_loaded: Callable[[WireName], bool] = lambda zone: False,
     keeps_lua: bool = False,
 ) -> ZoneContents:
@@ -250,7 +249,7 @@ class MasterFileReader:
             where, text = self.draft.where(place), fields[at + len(kind) :].strip()
             self.lua_records.append(LuaRecord(where, self.state.owner.lower(), ttl_s, text))
 
-    def note_once(self, place: int, value: T, warning: str) -> T:
+    def note_once[T](self, place: int, value: T, warning: str) -> T:
         """Return *value*, and record *warning* unless it is empty or this method has warned
         before."""
         if warning and not self.has_warned:
@@ -258,7 +257,7 @@ class MasterFileReader:
             self.draft.warn(place, f"{warning}  Later ones are left out too.")
         return value
 
-    def note(self, place: int, value: T, warning: str) -> T:
+    def note[T](self, place: int, value: T, warning: str) -> T:
         """Return *value*, and record *warning* unless it is empty."""
         if warning:
             self.draft.warn(place, warning)

@@ -127,7 +127,7 @@ class PackedNodes(ZoneNodes):
     """Zone nodes held in the native module, in canonical order. Python objects are created only for
     the names that are accessed."""
 
-    def __init__(self, records: "ZoneRecords"):
+    def __init__(self, records: ZoneRecords):
         self.records = records
         self._digest = b""
 

@@ -18,7 +18,7 @@ Only `parse_owner`, `compose_owner` and `owner_prefix` know its format::
 from contextlib import suppress
 from functools import lru_cache
 from hashlib import sha256
-from typing import Final, Protocol, TypeAlias
+from typing import Final, Protocol
 
 import msgspec
 
@@ -68,7 +68,7 @@ class Secondary(msgspec.Struct, frozen=True, gc=False):
     primary_serial: int | None = None
     is_provisional: bool = False
 
-    def with_primary_serial(self, serial: int | None) -> "Secondary":
+    def with_primary_serial(self, serial: int | None) -> Secondary:
         """Return the same listing with *serial* as the primary's serial."""
         return Secondary(self.catalog, self.label, serial)
 
@@ -93,7 +93,7 @@ class OwnCatalog(msgspec.Struct, frozen=True):
     """Owner of the cluster's own catalog zone, which a background task maintains."""
 
 
-Owner: TypeAlias = Cluster | File | Secondary | Panel | BlockList | OwnCatalog
+Owner = Cluster | File | Secondary | Panel | BlockList | OwnCatalog
 
 RELEASED: Final = Cluster("transfers")
 """The owner of a former secondary zone."""

@@ -23,7 +23,7 @@ OCTETS_AT_ONCE: Final = 256 * 1024
 class PackedBuilder(ZoneBuilder):
     """A `ZoneBuilder` that keeps its records in the native container *records*, initially empty."""
 
-    def __init__(self, records: "ZoneRecords"):
+    def __init__(self, records: ZoneRecords):
         super().__init__()
         self._records = records
 

@@ -158,7 +158,7 @@ def parse_pool(rrset: RRset | None) -> Pool | None:
         return None
     try:
         return validate_pool(msgspec.json.decode(rrset.rdatas[0], type=Pool))
-    except (msgspec.MsgspecError, UnicodeError, InputError):
+    except msgspec.MsgspecError, UnicodeError, InputError:
         return None
 
 

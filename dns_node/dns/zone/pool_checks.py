@@ -13,6 +13,7 @@ from urllib.parse import urldefrag, urljoin, urlsplit
 
 from msgspec import Meta, Struct
 from msgspec.structs import replace
+lazy import h11
 
 from dns_node.config.address import is_host
 from dns_node.diagnostics.errors import Problem
@@ -59,7 +60,7 @@ class TcpCheck(Struct, frozen=True):
         """Yield the check's console options other than ``check=``; a TCP check has none."""
         yield from ()
 
-    def problems(self, check: "PoolCheck") -> Iterator[Problem]:
+    def problems(self, check: PoolCheck) -> Iterator[Problem]:
         """Yield the reasons why *check*, which is of this kind, can't work."""
         if check.status or check.text:
             yield Problem("check", "a TCP check reads neither status nor text.", "Give a URL.")
@@ -147,7 +148,7 @@ class HttpCheck(Struct, frozen=True):
         if self.text:
             yield f"text={json.dumps(self.text, ensure_ascii=False)}"
 
-    def problems(self, check: "PoolCheck") -> Iterator[Problem]:
+    def problems(self, check: PoolCheck) -> Iterator[Problem]:
         """Yield the problems of the URL, the statuses and the text."""
         try:
             parse_url(self.url)
@@ -172,8 +173,6 @@ class HttpCheck(Struct, frozen=True):
 
     def compose_request(self) -> bytes:
         """Return the GET request for the URL."""
-        import h11
-
         url = parse_url(self.url)
         headers = [
             ("Host", url.authority), ("User-Agent", "dns-node pool check"), ("Accept", "*/*"),
@@ -198,8 +197,6 @@ class HttpCheck(Struct, frozen=True):
     def _evaluate(self, octets: bytes) -> tuple[Result | None, bool]:
         """Check the HTTP response received so far. Return the health check's result (None if
         undecided), and whether the final response's headers are complete."""
-        import h11
-
         if not b"HTTP/1.".startswith(octets[:7]):
             return _NOT_HTTP, False  # h11 would wait for the end of a head.
         client = h11.Connection(h11.CLIENT, max_incomplete_event_size=REPLY_OCTETS_MAX)
@@ -229,8 +226,6 @@ class HttpCheck(Struct, frozen=True):
 
 def _find_location(octets: bytes) -> str | None:
     """Return the Location of the HTTP response in *octets*, or None if it is not a redirect."""
-    import h11
-
     client = h11.Connection(h11.CLIENT, max_incomplete_event_size=REPLY_OCTETS_MAX)
     client.send(h11.Request(method="GET", target="/", headers=[("Host", "member")]))
     client.receive_data(octets)
@@ -281,7 +276,7 @@ class PoolCheck(Struct, frozen=True, forbid_unknown_fields=True):
         """The timeout for one check, with the default applied."""
         return self.timeout_s or min(TIMEOUT_S, self.interval_s)
 
-    def after_redirect(self, octets: bytes) -> "PoolCheck | None":
+    def after_redirect(self, octets: bytes) -> PoolCheck | None:
         """Return the check for the target of the redirect in the reply *octets*, or None if there
         is none to follow.  A member can't send the check to another scheme, host or port."""
         if not self.url.endswith(FOLLOW_REDIRECTS) or (location := _find_location(octets)) is None:

@@ -88,7 +88,7 @@ def has_check(rdata: bytes) -> bool:
     """Return whether the JSON of a pool has a health check; True if the JSON is unreadable."""
     try:
         return msgspec.json.decode(rdata, type=_Checked).check is not None
-    except (msgspec.MsgspecError, UnicodeError, RecursionError):
+    except msgspec.MsgspecError, UnicodeError, RecursionError:
         return True
 
 

@@ -6,7 +6,7 @@ another part occludes any of its names.
 """
 
 from collections.abc import Callable, Iterable, Iterator
-from typing import Final, TypeVar
+from typing import Final
 
 from dns_node.dns.dnssec.nsec3 import encode_hash, hash_name
 from dns_node.dns.zone.nsec3_chain import Nsec3Zone
@@ -17,7 +17,6 @@ from dns_node.wire.rrtypes import NSEC3
 HASH_OCTETS: Final = 20
 
 Signed = dict[WireName, dict[int, RRset]]
-Row = TypeVar("Row")
 
 
 class MemoryRows:
@@ -62,7 +61,7 @@ class _HashedPart(Nsec3Zone):
                 yield hash_name(name, b"", 0) + self._compose_types(name)
 
 
-def split_zone(
+def split_zone[Row](
     rows: Iterable[Row], size: int, is_member: Callable[[Row], bool]
 ) -> Iterator[tuple[list[Row], Row | None]]:
     """Split the *rows* of a zone into parts of at least *size* rows (the last may be shorter).

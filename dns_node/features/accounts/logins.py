@@ -220,9 +220,7 @@ class Logins:
             compose_token(name, self._rng.randbytes(SECRET_OCTETS)),
             self._store.now_ms(),
         )
-        lifetime_s = (
-            LONG_SESSION_S if browser.stays else SESSION_S
-        )
+        lifetime_s = LONG_SESSION_S if browser.stays else SESSION_S
         session = LoginSession(
             hash_of(secret),
             now_ms + lifetime_s * 1000,

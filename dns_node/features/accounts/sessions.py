@@ -202,7 +202,7 @@ class SessionActions:
         asked = call.body
         try:
             secret = base64.b32decode(asked.secret, casefold=True)
-        except (binascii.Error, ValueError):
+        except binascii.Error, ValueError:
             secret = b""
         if len(secret) < TOTP_SECRET_OCTETS:
             raise ActionError(

@@ -12,6 +12,12 @@ from dns_node.features.alarms.receivers import Notice, compose, is_discord, rece
 from dns_node.service.node import NodeApi
 from dns_node.service.own_lookups import fallback_resolver
 from dns_node.service.requests.sealed_settings import UrlSecrets
+lazy from dns_node.transports.http.client import (
+    FetchError,
+    describe_proxy,
+    fetch_in_thread,
+    parse_retry_after,
+)
 
 SETTING: Final = "alarms.webhook"
 ANSWER_S: Final = 10.0
@@ -57,14 +63,6 @@ class Delivery:
 
     async def post(self, url: str, notice: Notice) -> Outcome:
         """Send *notice* to *url*, through the proxy if there is one."""
-        # The client takes a while to load, and many nodes have no webhook.
-        from dns_node.transports.http.client import (
-            FetchError,
-            describe_proxy,
-            fetch_in_thread,
-            parse_retry_after,
-        )
-
         api = self._api
         with suppress(StoreError), api.store.snapshot() as snapshot:  # The alarm may be about it.
             self._cluster = snapshot.cluster_uuid()

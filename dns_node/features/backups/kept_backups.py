@@ -118,7 +118,7 @@ class BackupDirectory:
         times_s = (self._time_s(name) for name in await self._in_thread(self._names))
         return next((time_s for time_s in times_s if time_s <= now_s), None)
 
-    async def read(self, name: str) -> tuple[int, AsyncGenerator[bytes, None]] | None:
+    async def read(self, name: str) -> tuple[int, AsyncGenerator[bytes]] | None:
         """Return the size of the backup *name* and its contents; None when there is none."""
         if not self._name.fullmatch(name):
             return None
@@ -126,7 +126,7 @@ class BackupDirectory:
         size_octets = await self._in_thread(lambda: path.stat().st_size if path.exists() else None)
         return None if size_octets is None else (size_octets, self._parts(path))
 
-    async def _parts(self, path: Path) -> AsyncGenerator[bytes, None]:
+    async def _parts(self, path: Path) -> AsyncGenerator[bytes]:
         file = await self._in_thread(lambda: open(path, "rb"))  # noqa: SIM115
         with file:
             while part := await self._in_thread(lambda: file.read(CHUNK_OCTETS)):

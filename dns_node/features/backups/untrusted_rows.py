@@ -122,7 +122,7 @@ def parse_row_messages(stream: BinaryIO, octets_max: int) -> Iterator[RowMessage
             raise BadMessageError
         try:
             message = _decoder.decode(octets)
-        except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
+        except msgspec.MsgspecError, UnicodeDecodeError, RecursionError:
             raise BadMessageError from None
         yield message
         if isinstance(message, End | Trouble):

@@ -237,7 +237,7 @@ def _messages(descriptor: int, where: str, *words: str) -> Iterator[RowMessage]:
         stream.close()
 
 
-def _end(process: "subprocess.Popen[bytes]") -> str:
+def _end(process: subprocess.Popen[bytes]) -> str:
     try:
         return f"ended with {exit_reason(process.wait(EXIT_TIMEOUT_S))}"
     except subprocess.TimeoutExpired:

@@ -6,7 +6,7 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import cached_property, partial
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from msgspec import structs
 
@@ -52,9 +52,6 @@ from dns_node.service.requests.request import Edits
 from dns_node.service.requests.resources import Resource
 from dns_node.service.uploaded_lists import find_uploaded_lists
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
-
-Body = TypeVar("Body")
-Report = TypeVar("Report")
 
 POLICY: Final = "recursion.policy"
 GROUPS_NOTED: Final = 20
@@ -247,7 +244,9 @@ class Draft(SettingsDraft):
         words = []
         for group in groups:
             if isinstance(group, ViewSection) and group.devices:
-                devices = _first_of([self.locator.name_of(each) for each in group.devices])
+                devices = first_few(
+                    [self.locator.name_of(each) for each in group.devices], GROUPS_NOTED
+                )
                 words.append(f"{self.label(group)} ({devices})")
             else:
                 words.append(self.label(group))
@@ -269,7 +268,7 @@ def setting_of(section: Section, key: str = "") -> str:
     return VIEWS if isinstance(section, ViewSection) else DEVICE_RULES
 
 
-async def change_blocking(
+async def change_blocking[Body](
     call: Call[ClientOptions, Body], edit: Callable[[Draft, Body], None]
 ) -> Answer:
     """Make the change that *edit* drafts for the clients and body of *call*. It runs in a thread
@@ -306,7 +305,7 @@ async def change_blocking(
     return local or with_hint(answer, call.body)
 
 
-def _draft_change(
+def _draft_change[Body](
     call: Call[ClientOptions, Body],
     edit: Callable[[Draft, Body], None],
     snapshot: LmdbSnapshot,
@@ -328,7 +327,7 @@ def _draft_change(
     return edits, layer_edit
 
 
-async def report_on_settings(
+async def report_on_settings[Report](
     call: Call[Any, Any], describe: Callable[[LmdbSnapshot, Settings, float], Report]
 ) -> Report:
     """Return what *describe* makes of a snapshot, its settings in force and the Unix time. It runs

@@ -114,9 +114,7 @@ def remove_lists(
     device: arguments.Device | None = None,
 ) -> Invocation:
     wanted = requests.ListChange([], [*list_], allow, duration_s=time)
-    return change(
-        "LIST remove", controls.change_lists, view, device, wanted, until(time, end)
-    )
+    return change("LIST remove", controls.change_lists, view, device, wanted, until(time, end))
 
 
 @form(LIST, "catalog", "list well-known block lists, with their ids", example="LIST catalog")

@@ -149,7 +149,7 @@ class _LocalDraft:
         before = local_values(self._call.api, snapshot)
         try:
             edits, edit = self._drafting(snapshot, self._now_ms, before)
-        except (ActionError, InputError):
+        except ActionError, InputError:
             if self._is_timed:
                 raise
             return None, None

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterator
 from itertools import islice
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from msgspec import Struct
 
@@ -39,9 +39,6 @@ from dns_node.service.actions.exceptions_right import (
 from dns_node.service.reports.answer import Answer
 from dns_node.store.history import parse_history, parse_outline
 from dns_node.store.reader import LmdbReader
-
-Body = TypeVar("Body", bound=NameRule | MoreTime | ServiceChange)
-PauseBody = TypeVar("PauseBody", bound=BlockingPause | None)
 
 CHANGES_MAX: Final = 20
 REVISIONS_SEARCHED: Final = 10_000
@@ -80,7 +77,7 @@ class FamilyOverview(Struct):
     now: str
 
 
-async def make_exception(
+async def make_exception[Body: NameRule | MoreTime | ServiceChange](
     call: Call[ClientOptions, Body], edit: Callable[[Draft, Body], None]
 ) -> Answer:
     """Like `change_blocking`, but also for a parent. Raises ActionError for a request that would do
@@ -119,7 +116,7 @@ def _needs_to_pause(clients: ClientOptions, settings: Settings) -> list[Need]:
     return [Need(PAUSE, device=device.name if device else None)]
 
 
-async def change_pause(
+async def change_pause[PauseBody: BlockingPause | None](
     call: Call[ClientOptions, PauseBody], edit: Callable[[Draft, PauseBody], None]
 ) -> Answer:
     """Like `change_blocking`, for an *edit* that begins or ends a pause. Raises ActionError for a

@@ -124,7 +124,7 @@ class PolicyWait:
                 return False  # Earlier questions have used up the time.
             try:
                 return await self._exchange.ask(node, msgspec.json.encode(serials)) == b"true"
-            except (ChannelClosedError, WireError):
+            except ChannelClosedError, WireError:
                 return False
 
     async def _answer(self, _node: str, question: bytes) -> bytes:

@@ -158,9 +158,7 @@ def set_mode(answer: requests.Mode, address: Sequence[arguments.Address] = ()) -
 @form(
     BLOCKING, "resume", "end the pause or the extra time", example="BLOCKING resume", writes=NAMES
 )
-def resume(
-    *, view: View | None = None, device: arguments.Device | None = None
-) -> Invocation:
+def resume(*, view: View | None = None, device: arguments.Device | None = None) -> Invocation:
     return change("BLOCKING resume", controls.resume_blocking, view, device)
 
 
@@ -178,7 +176,7 @@ def cancel_temporary(
     device: arguments.Device | None = None,
 ) -> Invocation:
     wanted = requests.NameRemoval(temporary=list(rule))
-    return change("BLOCKING cancel", controls.remove_names, view, device, False, wanted)
+    return change("BLOCKING cancel", controls.remove_names, view, device, wanted)
 
 
 @form(

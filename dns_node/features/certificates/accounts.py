@@ -3,7 +3,7 @@
 import dataclasses
 from collections.abc import Callable
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import Any
 
 from dns_node.config.acme_section import AcmeSection
 from dns_node.config.list_passwords import find_mark
@@ -22,14 +22,10 @@ from dns_node.service.requests.request import Edits
 from dns_node.service.requests.sealed_settings import UrlSecrets, find_password
 from dns_node.store.rows import StoreSnapshot
 from dns_node.system.threads import run_in_thread
-
-if TYPE_CHECKING:
-    from dns_node.features.certificates.authority import Authority
-
-_Result = TypeVar("_Result")
+lazy from dns_node.features.certificates.authority import Authority
 
 
-async def in_thread(api: NodeApi, work: Callable[..., _Result], *arguments: Any) -> _Result:
+async def in_thread[Result](api: NodeApi, work: Callable[..., Result], *arguments: Any) -> Result:
     """Call the blocking function *work* without blocking the reactor, and return its result."""
     return await run_in_thread(api.world, api.reactor, lambda: work(*arguments))
 
@@ -43,19 +39,17 @@ def _with_keys(section: AcmeSection, api: NodeApi) -> AcmeSection:
     return dataclasses.replace(section, directory=whole or url)
 
 
-async def connect(section: AcmeSection, api: NodeApi) -> "Authority":
+async def connect(section: AcmeSection, api: NodeApi) -> Authority:
     """Return a session with the authority of *section*, without an account. Raises OrderError."""
     section = _with_keys(section, api)
 
-    def work() -> "Authority":
-        from dns_node.features.certificates.authority import Authority  # Slow to load.
-
+    def work() -> Authority:
         return Authority(api.world, section, fallback_resolver(api.reactor, api))
 
     return await in_thread(api, work)
 
 
-async def log_in(authority: "Authority", section: AcmeSection, api: NodeApi) -> Edits | None:
+async def log_in(authority: Authority, section: AcmeSection, api: NodeApi) -> Edits | None:
     """Use the cluster's account at *authority*. If there is none, register one, and return the
     change that stores its key. The store must be current. Raises OrderError or StoreError."""
     store, external = api.store, section.external_account

@@ -10,7 +10,7 @@ import math
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from random import Random
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 from urllib.parse import urlsplit
 
 import josepy as jose
@@ -48,7 +48,6 @@ _MALFORMED: Final = (
     AttributeError,
 )  # fmt: skip
 """What the library raises for replies that it does not understand."""
-_Result = TypeVar("_Result")
 
 # At the level debug, the library would log every request and reply in full.
 logging.getLogger("acme").setLevel(logging.WARNING)
@@ -345,7 +344,7 @@ class Authority:
     def _post(self, url: str, message: Any) -> requests.Response:
         return self._ask(lambda: self._net.post(url, message, new_nonce_url=self._nonce_url))
 
-    def _ask(self, request: Callable[[], _Result]) -> _Result:
+    def _ask[Result](self, request: Callable[[], Result]) -> Result:
         """Return the result of *request*. The library repeats it only once after a rejected nonce,
         which is not enough for an authority with many servers."""
         with self._explained():

@@ -8,7 +8,7 @@ which records to remove.
 import logging
 from collections.abc import Callable, Iterator
 from dataclasses import replace as replace_fields
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from cryptography import x509
 from cryptography.exceptions import UnsupportedAlgorithm
@@ -43,9 +43,7 @@ from dns_node.service.keys.zone_keys import time_text
 from dns_node.service.node import NodeApi
 from dns_node.service.reports.answer import Answer, Refused, Unknown
 from dns_node.service.requests.request import Actor, Edits
-
-if TYPE_CHECKING:
-    from dns_node.features.certificates.authority import Authority, Proof
+lazy from dns_node.features.certificates.authority import Authority, Proof
 
 PROPAGATION_S: Final = 300.0
 """Maximum wait for members and secondary servers to serve a challenge."""
@@ -160,7 +158,7 @@ class Renewal:
             found = [Challenge(*at, value) for name, value in values for at in places.find(name)]
         return tuple(dict.fromkeys(found))
 
-    async def _publish(self, proofs: list["Proof"], *, is_strict: bool) -> None:
+    async def _publish(self, proofs: list[Proof], *, is_strict: bool) -> None:
         """Publish *proofs*, and wait until the members and the secondary servers serve them."""
         challenges = self._place_challenges([(each.name, each.value) for each in proofs])
         await self._save(replace(self._state, challenges=challenges), "ACME challenge")
@@ -187,7 +185,7 @@ class Renewal:
             raise OrderError(f"{what} Check the zone transfers to that server.")
         _log.warning("%s Asking the authority anyway.", what)
 
-    async def _await_chain(self, authority: "Authority", order: Order) -> bytes:
+    async def _await_chain(self, authority: Authority, order: Order) -> bytes:
         wait_s, problem, is_reported = 0.0, "", False
         for pause_s in self._pauses(ISSUANCE_S):
             if wait_s > ISSUANCE_S:
@@ -295,7 +293,7 @@ def _accept(section: AcmeSection, order: Order, chain: bytes, now_s: float) -> I
         listed = first.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
         names = {name.lower() for name in listed.get_values_for_type(x509.DNSName)}
         is_ours = first.public_key() == key.public_key() and names.issuperset(section.ordered_names)
-    except (ValueError, x509.ExtensionNotFound, UnsupportedAlgorithm):
+    except ValueError, x509.ExtensionNotFound, UnsupportedAlgorithm:
         is_ours = False
     if not is_ours:
         raise OrderError("the certificate authority has sent a certificate that was not ordered.")

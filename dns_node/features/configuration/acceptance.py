@@ -17,6 +17,9 @@ from dns_node.features.configuration.outputs import find_unwritable
 from dns_node.features.configuration.overridden_edits import find_overridden_edits
 from dns_node.transports.certificate import check_certificate, explain_missing_chain
 from dns_node.transports.client_tls import client_context
+lazy from dns_node.features.accounts.openid.people import find_bad_roles
+lazy from dns_node.service.access.rules import find_bad_rules
+lazy from dns_node.service.requests.zone_templates import find_bad_templates
 
 _templates_and_rules: Final = attrgetter("zone_templates", "transfers.rules", "openid.groups")
 _SHARED_CACHE: Final = "recursion.shared_cache"
@@ -77,11 +80,6 @@ def find_unusable_settings(settings: Settings) -> list[Problem]:
     """Return the problems of *settings* that have a valid shape but still can't be used."""
     if not any(_templates_and_rules(settings)):
         return []
-    # These imports would slow down every `check`.
-    from dns_node.features.accounts.openid.people import find_bad_roles
-    from dns_node.service.access.rules import find_bad_rules
-    from dns_node.service.requests.zone_templates import find_bad_templates
-
     return [
         *find_bad_templates(settings),
         *find_bad_rules(settings.transfers.rules, "transfers.rules"),

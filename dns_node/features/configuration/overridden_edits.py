@@ -54,5 +54,5 @@ def _read_record(launch: Launch) -> dict[str, tuple[int, int]]:
     try:
         octets = strip_checksum(Path(launch.node.data_dir, FILE_NAME).read_bytes())
         return msgspec.json.decode(octets, type=dict[str, tuple[int, int]])
-    except (OSError, ValueError, msgspec.DecodeError):
+    except OSError, ValueError, msgspec.DecodeError:
         return {}

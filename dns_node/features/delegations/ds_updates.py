@@ -1,7 +1,7 @@
 """A background task on the leader that updates the DS records of managed delegations, and raises
 alarms about those that are broken."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import batched, groupby
 from typing import Final
@@ -110,7 +110,7 @@ class DsUpdater:
             raise StoreError(problems[0])
         return has_changed
 
-    async def _update_batch(self, above: WireName, children: list[WireName]) -> bool:
+    async def _update_batch(self, above: WireName, children: Sequence[WireName]) -> bool:
         api, store = self._api, self._api.store
 
         def plan(snapshot: LmdbReader) -> Edits | Done:

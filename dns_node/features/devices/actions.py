@@ -113,7 +113,7 @@ async def delete_device(call: Call) -> Answer:
     return await _change(call, _Draft.remove)
 
 
-async def _change(call: Call, edit: Callable[["_Draft"], None]) -> Answer:
+async def _change(call: Call, edit: Callable[[_Draft], None]) -> Answer:
     name = call.path["device"]
 
     def edit_device(values: SettingsDraft) -> None:

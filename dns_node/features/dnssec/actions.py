@@ -386,5 +386,5 @@ def _read_private(word: str) -> SigningKey:
         return read_key(IMPORTED_ALGORITHMS[name.upper()], base64.b64decode(text, validate=True))
     except binascii.Error:
         raise bad_line("the private key is not in Base64.") from None
-    except (ValueError, TypeError, UnsupportedAlgorithm):
+    except ValueError, TypeError, UnsupportedAlgorithm:
         raise bad_line(f"the private key is not a valid {name.upper()} key.") from None

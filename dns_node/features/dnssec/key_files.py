@@ -58,7 +58,7 @@ def _load_pem(text: str) -> Any:
     # few.  OpenSSL reads them, and cryptography does not.
     try:
         return crypto.load_privatekey(crypto.FILETYPE_PEM, text.encode(), b"").to_cryptography_key()
-    except (crypto.Error, UnsupportedAlgorithm):
+    except crypto.Error, UnsupportedAlgorithm:
         raise ValueError("the PEM key is encrypted, damaged, or of an unknown kind") from None
 
 
@@ -89,7 +89,7 @@ def _parse_key(fields: Mapping[str, str]) -> FoundKey:
         else:
             secret = base64.b64decode(fields["PrivateKey"], validate=True)
             pair = read_key(int(algorithm), secret)
-    except (KeyError, binascii.Error):
+    except KeyError, binascii.Error:
         raise ValueError("the private part is missing or damaged") from None
     times = read_times(fields)
     ends = [times[name] for name in ("Inactive", "Revoke", "Delete") if name in times]

@@ -39,7 +39,7 @@ class StepFindings:
             return self.by_zone.get(apex, NO_FINDINGS)
         try:
             return msgspec.msgpack.decode(await self._exchange.ask(leader, apex), type=Findings)
-        except (ChannelClosedError, WireError, msgspec.DecodeError):
+        except ChannelClosedError, WireError, msgspec.DecodeError:
             return NO_FINDINGS
 
     def _answer(self, _node: str, apex: bytes) -> bytes:

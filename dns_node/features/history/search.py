@@ -169,7 +169,7 @@ async def search_history(
 def _is_candidate(
     value: bytes,
     wanted: HistoryFilter,
-    of_name: "_NameHistory | None",
+    of_name: _NameHistory | None,
     may_read: Callable[[WireName], bool],
 ) -> bool:
     """Return whether the encoded history row *value* may match the filter *wanted*. Only its

@@ -219,7 +219,7 @@ def _in_view(
     return found
 
 
-async def parts_of(file: IO[bytes]) -> AsyncGenerator[bytes, None]:
+async def parts_of(file: IO[bytes]) -> AsyncGenerator[bytes]:
     """Yield what is left to read in *file*, then close it."""
     with file:
         while part := file.read(PART_OCTETS):

@@ -78,7 +78,7 @@ class Obstacles:
             routes = view.routes
         return {parse_name(one.suffix) for one in routes} - {ROOT}
 
-    def has_same_inputs(self, other: "Obstacles") -> bool:
+    def has_same_inputs(self, other: Obstacles) -> bool:
         """Return whether *other*, which has the same zones, explains every entry alike."""
         return self._inputs() == other._inputs()
 

@@ -25,6 +25,12 @@ from dns_node.service.single_flight import SingleFlight
 from dns_node.service.workers import Workers
 from dns_node.system.threads import run_in_pool
 from dns_node.system.world import Clock
+lazy from dns_node.features.monitoring.metrics_page import (
+    CLASSIC,
+    OPENMETRICS,
+    list_rows,
+    prepare_metrics,
+)
 
 OK = Text(b"ok\n")
 
@@ -61,14 +67,6 @@ class MetricsActions:
     )
     async def metrics(self, call: Call[MetricsQuery]) -> WithHeaders:
         """Return the metrics of the node, for Prometheus and others that read its formats."""
-        # The library takes a tenth of a second to load, and many nodes are never asked for metrics.
-        from dns_node.features.monitoring.metrics_page import (
-            CLASSIC,
-            OPENMETRICS,
-            list_rows,
-            prepare_metrics,
-        )
-
         form = OPENMETRICS if prefers_openmetrics(call.headers.get("accept", "")) else CLASSIC
 
         async def compose() -> bytes:

@@ -3,7 +3,6 @@
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
@@ -48,9 +47,7 @@ from dns_node.wire.names import name_text
 from dns_node.wire.netblock import address_octets
 from dns_node.wire.rrset import Node, WireName
 from dns_node.wire.rrtypes import AAAA, A
-
-if TYPE_CHECKING:
-    from dns_node.service.node import NodeApi
+lazy from dns_node.service.node import NodeApi
 
 FindOwners = Callable[[Sequence[str]], Awaitable[Mapping[str, str]]]
 """Returns the node that listens at each check target that is a port of the cluster."""
@@ -115,7 +112,7 @@ def readdressing(addresses: Mapping[str, str]) -> PoolEdit:
 
 
 async def change_pool(
-    api: "NodeApi",
+    api: NodeApi,
     pools: PoolStates,
     find_owners: FindOwners,
     actor: Actor,
@@ -132,7 +129,7 @@ async def change_pool(
 
 
 async def plan_pool(
-    api: "NodeApi",
+    api: NodeApi,
     pools: PoolStates,
     find_owners: FindOwners,
     actor: Actor,
@@ -226,7 +223,7 @@ def _risk(stored: StoredPool, pool: Pool, verdicts: Mapping[str, Verdict]) -> Pr
     return Problem("", what, hint)
 
 
-def _complete(api: "NodeApi", before: Pool | None, pool: Pool) -> Pool:
+def _complete(api: NodeApi, before: Pool | None, pool: Pool) -> Pool:
     """Return *pool* with geo locations filled in for the members that request them.  Raises
     InputError for an unknown view, or if a location can't be looked up."""
     known = {each.name for each in api.settings.views}

@@ -54,6 +54,7 @@ from dns_node.service.requests.request import Actor, Edits
 from dns_node.service.requests.sealed_settings import find_url
 from dns_node.service.scheduler import task
 from dns_node.wire.rrset import WireName
+lazy from dns_node.features.pools.probe import run_check
 
 LIMITS: Final = AlarmKind(
     "pool limits",
@@ -133,8 +134,6 @@ class PoolMonitor:
         self._checking.follow(())
 
     def _run_check(self, address: str, check: PoolCheck) -> Deferred[Result]:
-        from dns_node.features.pools.probe import run_check  # Most nodes never need it.
-
         return run_check(self._reactor, address, check, self._api.sources)
 
     def _find_url(self, name: str, url: str) -> str | None:

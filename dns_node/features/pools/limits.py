@@ -46,17 +46,17 @@ class Load:
     checks_per_s: float = 0.0
 
     @classmethod
-    def of(cls, pools: Iterable[Pool | None]) -> "Load":
+    def of(cls, pools: Iterable[Pool | None]) -> Load:
         """Return the total health check load of *pools*."""
         found = [
             (len(each.members), each.check.interval_s) for each in pools if each and each.check
         ]
         return cls(sum(n for n, _ in found), sum(n / interval_s for n, interval_s in found))
 
-    def __add__(self, other: "Load") -> "Load":
+    def __add__(self, other: Load) -> Load:
         return Load(self.members + other.members, round(self.checks_per_s + other.checks_per_s, 6))
 
-    def __sub__(self, other: "Load") -> "Load":
+    def __sub__(self, other: Load) -> Load:
         return self + Load(-other.members, -other.checks_per_s)
 
 

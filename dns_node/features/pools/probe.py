@@ -111,7 +111,7 @@ class _Probe(Protocol, ClientFactory):
             address, check.kind.port, factory, timeout=None, bindAddress=local
         )
 
-    def buildProtocol(self, addr: Any) -> "_Probe":
+    def buildProtocol(self, addr: Any) -> _Probe:
         return self
 
     def clientConnectionFailed(self, connector: Any, reason: Failure) -> None:

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Sequence
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 import msgspec
 from msgspec.structs import replace
@@ -54,8 +54,6 @@ from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import ANY, SOA
 from dns_node.wire.soa import SOA_OCTETS_MIN, with_serial
 from dns_node.wire.spelling import fold_rdata
-
-T = TypeVar("T")
 
 
 class EditReader:
@@ -216,7 +214,7 @@ class EditReader:
         spelled = self._read(_spell_name, text, at)
         return spelled and spelled.lower()
 
-    def _read(self, read: Callable[[str], T], text: str, at: str) -> T | None:
+    def _read[T](self, read: Callable[[str], T], text: str, at: str) -> T | None:
         try:
             return read(text)
         except ParseError as error:

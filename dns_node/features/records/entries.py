@@ -5,7 +5,7 @@ Errors in the input are reported in a successful reply, together with the parts 
 
 from collections.abc import Callable, Iterable
 from functools import partial
-from typing import Annotated, Any, Final, Literal, TypeVar
+from typing import Annotated, Any, Final, Literal
 
 from msgspec import UNSET, Meta, Struct, UnsetType
 
@@ -46,8 +46,6 @@ from dns_node.wire.rdata import (
 )
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, A
-
-T = TypeVar("T")
 
 CHARACTERS_MAX: Final = 1_000_000
 LIMITS: Final = FileLimits(records=20_000, processor_s=10)
@@ -223,7 +221,7 @@ class _Notes:
         in `EntryNote`."""
         return lambda text: _add_note(self.warnings, text, **place)
 
-    def attempt(self, read: Callable[[], T], **place: Any) -> T | None:
+    def attempt[T](self, read: Callable[[], T], **place: Any) -> T | None:
         """Call *read* and return its result. If it raises ParseError, record a problem and return
         None; the keywords *place* locate the problem in the input."""
         try:

@@ -37,7 +37,7 @@ class Place(msgspec.Struct, frozen=True, dict=True):
         return record_key(self.apex, self.owner, PTR) or ""
 
     @classmethod
-    def of_key(cls, key: str) -> "Place | None":
+    def of_key(cls, key: str) -> Place | None:
         """Return the place whose PTR records the note at *key* is about, or None."""
         apex, owner, _ = (key.endswith(" PTR") and parse_key(key)) or (None, None, None)
         place = cls(apex, owner) if apex and owner and is_reverse(apex) else None

@@ -1,6 +1,6 @@
 """Makes the changes of PTR records that could not be part of the change that caused them."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from enum import IntEnum
 from itertools import batched
 from typing import Final
@@ -103,7 +103,7 @@ class ReverseRepair:
             self._urgency = max(self._urgency, found)
         self._revision, self._circumstances = revision, circumstances
 
-    async def _correct(self, pending: list[Pending]) -> bool:
+    async def _correct(self, pending: Sequence[Pending]) -> bool:
         async def edits() -> Edits:
             reason = "PTR records follow their addresses"
             return hooks.RepairBatch((Derived(),), reason=reason, pending=pending)

@@ -117,13 +117,13 @@ def describe_setting(state: SettingState, may_see_all: bool) -> Setting:
         value = _parse_for_reply(text)
     if setting.name in PRIVATE and value is not None and not may_see_all:
         value = HIDDEN
-    return Setting(setting.name, value, setting.default, setting.document, state.is_in_file)
+    return Setting(setting.name, value, setting.default, setting.describe(), state.is_in_file)
 
 
 def _parse_for_reply(text: str) -> Any:
     try:
         return msgspec.json.decode(text)
-    except (msgspec.DecodeError, UnicodeError):
+    except msgspec.DecodeError, UnicodeError:
         # An earlier release could store text that is not UTF-8, which no reply can hold.
         repaired = json.dumps(json.loads(text), ensure_ascii=False).encode("utf-8", "replace")
         return json.loads(repaired)

@@ -23,7 +23,7 @@ from dns_node.service.actions.settings_draft import stored_value
 from dns_node.service.actions.tokens import raw_text
 
 FILE_KEYS: Final = dict(node_local_keys()) | dict(node_local_keys(NodeEntry, "nodes.ID."))
-"""The description of each key that can be set only in a node's configuration file."""
+"""The keys that only a configuration file can set, each with a function that describes it."""
 _KEY_MAX: Final = 300
 _ITEM_COMPLETERS: Final[dict[str, Completer]] = {"devices": device_names, "zones": zone_names}
 

@@ -90,8 +90,8 @@ async def list_topics(call: Call) -> SettingTopics:
         topics.setdefault(title, []).append(_in_force(call, state, may_see_all))
     launch = call.api.launch
     own = [
-        OwnKey(name, title_of(name), text, is_in_file(launch.settings, name))
-        for name, text in node_local_keys()
+        OwnKey(name, title_of(name), describe(), is_in_file(launch.settings, name))
+        for name, describe in node_local_keys()
     ]
     found = [SettingTopic(*each) for each in topics.items()]
     return SettingTopics(call.api.node_id, found, own, config_path(launch))

@@ -240,7 +240,7 @@ def _render_key(name: str, found: actions.SettingList, call: Call) -> Iterator[s
     if file_keys:
         file = config_path(call.api.launch) or "this node has none"
         yield f"# Only in the configuration file ({file}):"
-        yield from (f"# {key}: {FILE_KEYS[key]}" for key in file_keys)
+        yield from (f"# {key}: {FILE_KEYS[key]()}" for key in file_keys)
         yield "# After you change the file, RELOAD applies it or says that it takes a restart."
 
 
@@ -251,7 +251,7 @@ def _render_change(answer: Answer, call: Call) -> VerbReply:
 def _lines(state: SettingState, call: Call) -> Iterator[str]:
     setting = state.setting
     default = shown_value(setting, None)
-    yield f"# {setting.document}"
+    yield f"# {setting.describe()}"
     yield f"# Expected: {setting.shape.expected}. Default: {default}."
     if state.is_in_file:
         own = find_override(call.api.launch, setting)

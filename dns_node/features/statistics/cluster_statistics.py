@@ -1,7 +1,7 @@
 """Collects statistics from the other members, with limited concurrency and a short timeout."""
 
 from collections.abc import Awaitable, Callable, Iterable
-from typing import Any, Final, Generic, TypeVar
+from typing import Any, Final
 
 from msgspec.structs import replace
 from twisted.internet.defer import Deferred, DeferredList, DeferredSemaphore, ensureDeferred
@@ -28,10 +28,8 @@ MemberAnswer = Readings | str
 
 NO_ANSWER: Final = "it has not answered in time"
 
-_Found = TypeVar("_Found")
 
-
-class MemberStatistics(Generic[_Found]):
+class MemberStatistics[Found]:
     """Queries other members concurrently, and briefly caches their answers.
 
     *ask(node)* returns a member's reply as octets or raises ChannelClosedError. *parse* decodes the
@@ -39,14 +37,14 @@ class MemberStatistics(Generic[_Found]):
     """
 
     def __init__(
-        self, reactor: Any, ask: Callable[[str], Awaitable[bytes]], parse: Callable[[bytes], _Found]
+        self, reactor: Any, ask: Callable[[str], Awaitable[bytes]], parse: Callable[[bytes], Found]
     ):
         self._reactor, self._ask, self._parse = reactor, ask, parse
         self._places = DeferredSemaphore(ASKED_AT_ONCE)
-        self._answers: dict[str, tuple[float, _Found | str]] = {}
+        self._answers: dict[str, tuple[float, Found | str]] = {}
         self._asked: dict[str, Deferred[None]] = {}
 
-    async def gather(self, nodes: Iterable[str]) -> dict[str, _Found | str]:
+    async def gather(self, nodes: Iterable[str]) -> dict[str, Found | str]:
         """Return the answer of each of *nodes*, or an error message in its place. Waits at most
         `WAIT_S`, and never raises."""
         nodes = tuple(nodes)
@@ -87,7 +85,7 @@ class MemberStatistics(Generic[_Found]):
         return ensureDeferred(self._take(node))
 
     async def _take(self, node: str) -> None:
-        answer: _Found | str = NO_ANSWER
+        answer: Found | str = NO_ANSWER
         try:
             answer = self._parse(await self._ask(node))
         except (ChannelClosedError, WireError) as error:

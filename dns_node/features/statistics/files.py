@@ -10,7 +10,7 @@ import zlib
 from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
-from typing import Final, TypeVar
+from typing import Final
 
 import msgspec
 
@@ -22,7 +22,6 @@ COUNTERS_FILE: Final = "statistics"
 TOP_FILE: Final = "top-lists"
 _OCTETS_MAX: Final = 16 << 20
 
-_Kept = TypeVar("_Kept", Counted, Ranked)
 _log = logging.getLogger("dns_node.statistics")
 
 
@@ -44,7 +43,7 @@ class TrafficFiles:
         """Return the stored counters and top lists; a missing or damaged file counts as empty."""
         return self._read(COUNTERS_FILE, Counted), self._read(TOP_FILE, Ranked)
 
-    def _read(self, name: str, kind: type[_Kept]) -> _Kept:
+    def _read[Kept: (Counted, Ranked)](self, name: str, kind: type[Kept]) -> Kept:
         path, unpacking = self._directory / name, zlib.decompressobj()
         try:
             octets = unpacking.decompress(path.read_bytes(), _OCTETS_MAX)

@@ -7,7 +7,7 @@ clock displaces only as many steps as it fills.
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
-from typing import Annotated, Final, Literal, NamedTuple, TypeVar
+from typing import Annotated, Final, Literal, NamedTuple
 
 from msgspec import Meta, Struct
 from msgspec.structs import replace
@@ -62,7 +62,6 @@ _Numbers = Annotated[
 _ZoneNumbers = Annotated[
     dict[Annotated[str, Meta(max_length=KEY_SIZE_MAX)], _Number], Meta(max_length=ZONES_MAX)
 ]
-_Value = TypeVar("_Value")
 
 
 class Step(Struct):
@@ -85,16 +84,16 @@ class Top(Struct):
     answered: _Numbers = {}
     took_us: _Numbers = {}
 
-    def without_names(self) -> "Top":
+    def without_names(self) -> Top:
         """Return a copy with the upstream server statistics only, without clients or names."""
         return Top(asked=self.asked, answered=self.answered, took_us=self.took_us)
 
-    def redact(self, privacy: LogPrivacy) -> "Top":
+    def redact(self, privacy: LogPrivacy) -> Top:
         """Return a copy with only the lists that *privacy* allows."""
         clients = {} if privacy.without_clients else self.clients
         return replace(self, clients=clients, names={} if privacy.only_blocked else self.names)
 
-    def without(self, ignored: Ignored, uncounted: ClientSet) -> "Top":
+    def without(self, ignored: Ignored, uncounted: ClientSet) -> Top:
         """Return a copy without the *ignored* clients and names, and the *uncounted* clients."""
         clients = {
             key: n
@@ -254,7 +253,7 @@ def _change(tops: dict[int, Top], change: Callable[[Top], Top]) -> None:
     tops.update({at_s: change(top) for at_s, top in tops.items()})
 
 
-def _bound(steps: dict[int, _Value], whole_steps: int, now_s: float) -> list[_Value]:
+def _bound[Value](steps: dict[int, Value], whole_steps: int, now_s: float) -> list[Value]:
     """Evict all but the *whole_steps* + 1 steps nearest to *now_s*; return the evicted values."""
     if len(steps) <= whole_steps + 1:
         return []

@@ -1,6 +1,6 @@
 """The messages that members exchange about their traffic history: `Question` and `Report`."""
 
-from typing import Annotated, TypeVar
+from typing import Annotated
 
 import msgspec
 from msgspec import Meta, Struct
@@ -19,10 +19,7 @@ class Question(Struct, frozen=True):
     wants_zones: bool = False
 
 
-_Message = TypeVar("_Message", bound=Struct)
-
-
-def parse_message(kind: type[_Message], octets: bytes) -> _Message:
+def parse_message[Message: Struct](kind: type[Message], octets: bytes) -> Message:
     """Return the message of another member; raises WireError when it is malformed."""
     try:
         return msgspec.json.decode(octets, type=kind)

@@ -188,7 +188,7 @@ class QueryActions:
 
     async def _export(
         self, call: Call[Filter], search: Search, found: Queries
-    ) -> AsyncGenerator[bytes, None]:
+    ) -> AsyncGenerator[bytes]:
         yield codecs.BOM_UTF8 + compose_csv([_COLUMNS])
         missing: dict[str, str] = {}
         while True:

@@ -157,7 +157,7 @@ class DailyChecks:
                 # A finding is confirmed without cached answers.
                 findings, _ = await self._checker.check(apex, TASK, may_cache=not is_repeat)
                 self._record(apex, header.serial, findings)
-        except (ActionError, InputError):  # The zone has been deleted.
+        except ActionError, InputError:  # The zone has been deleted.
             pass
         except StoreError:  # The store may be behind, which has an alarm of its own.
             self._rounds.repeats.schedule(apex, self._seconds() + CONFIRM_S)

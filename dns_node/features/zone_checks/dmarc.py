@@ -93,7 +93,7 @@ async def _check_misplaced(apex: WireName, look_up: LookUp) -> list[Finding]:
     try:
         if _records(await look_up(parse_name(place), TXT)):
             return []
-    except (ParseError, UncheckedError):
+    except ParseError, UncheckedError:
         return []
     predicate = "has no effect, because receivers don't look there"
     return [_finding(FindingKind.DMARC_MISPLACED, apex, predicate, f"Move it to {place}.")]

@@ -129,7 +129,7 @@ class Finding(Struct, frozen=True):
         """Whether this is an error or a warning."""
         return self.severity in ("error", "warning")
 
-    def leaves_open(self, mistake: "Finding") -> bool:
+    def leaves_open(self, mistake: Finding) -> bool:
         """Return whether this finding says that the place of the earlier *mistake* could not be
         checked, so that the mistake may still be there."""
         if self.kind is FindingKind.PARENT_UNCHECKED:

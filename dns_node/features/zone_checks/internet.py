@@ -7,7 +7,7 @@ upstreams or block lists, so it finds what any other resolver would find now.
 import ipaddress
 import logging
 from collections.abc import Awaitable, Iterable
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from msgspec.structs import replace
 from twisted.internet.defer import Deferred, DeferredList, ensureDeferred
@@ -54,7 +54,6 @@ _OPEN_PORT: Final = (
     "Let this node send queries to port 53 on the Internet, or run the check on another node."
 )
 
-Result = TypeVar("Result")
 
 _log = logging.getLogger("dns_node.zone_checks")
 
@@ -63,7 +62,7 @@ class NoReplyError(Exception):
     """A server sent no usable reply; the message says why."""
 
 
-async def gather(work: Iterable[Awaitable[Result]]) -> list[Result]:
+async def gather[Result](work: Iterable[Awaitable[Result]]) -> list[Result]:
     """Run all *work* concurrently and return the results. If any fails, raise the first exception
     once all have ended."""
 
@@ -145,7 +144,7 @@ class Internet:
         """Return whether this node answers at *address*."""
         return (address, self._settings.server_port) in self._own
 
-    async def connect(self, earlier: "Internet | None" = None) -> None:
+    async def connect(self, earlier: Internet | None = None) -> None:
         """Find out whether the root servers reply. If not, all queries raise UncheckedError. If
         they have replied to an *earlier* check, rely on that, and share its resolver's cache."""
         self._datagrams.start(self._reactor)
@@ -223,7 +222,7 @@ class Internet:
     async def _ask_root(self, address: str) -> Message | None:
         try:
             return await self._exchange(address, Question(ROOT, SOA), UDP, tries=1)
-        except (NoReplyError, UncheckedError):
+        except NoReplyError, UncheckedError:
             return None
 
     def _is_out_of_date(self, reply: Message) -> bool:
@@ -265,7 +264,7 @@ class Internet:
         self._asks.put(ask, lambda event: self._fire(ended, event))
         return ended
 
-    def _fire(self, deferred: Deferred[Result], result: Result) -> None:
+    def _fire[Result](self, deferred: Deferred[Result], result: Result) -> None:
         # The check must not continue, and perhaps close the sockets, within their own callbacks.
         self._reactor.callLater(0, deferred.callback, result)
 

@@ -8,7 +8,7 @@ records of this node's view. All other names are resolved.
 import abc
 from collections.abc import Coroutine, Iterable
 from dataclasses import dataclass
-from typing import Any, Final, TypeVar, cast
+from typing import Any, Final, cast
 
 from dns_node.config.schema import Settings
 from dns_node.dns.answer.visibility import PUBLIC, ZoneVisibility
@@ -29,7 +29,6 @@ from dns_node.wire.rrtypes import AAAA, CNAME, NS, SOA, A
 
 ALIASES_MAX: Final = 16
 
-_Result = TypeVar("_Result")
 
 _SPECIAL: Final = SpecialNames()
 _LOCAL: Final = frozenset(map(parse_name, ("internal.", "localdomain.", "255.in-addr.arpa.")))
@@ -78,12 +77,12 @@ def zones_around(snapshot: ZoneSnapshot, apex: WireName, visible: ZoneVisibility
     return visible.zones_for(snapshot, views[0]) if views else snapshot
 
 
-def run_at_once(check: Coroutine[object, None, _Result]) -> _Result:
+def run_at_once[Result](check: Coroutine[object, None, Result]) -> Result:
     """Return the result of a *check* whose lookups never wait."""
     try:
         check.send(None)
     except StopIteration as end:
-        return cast(_Result, end.value)
+        return cast(Result, end.value)
     raise AssertionError("a lookup in the store does not wait")
 
 

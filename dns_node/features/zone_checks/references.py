@@ -47,7 +47,7 @@ class Part(Struct, frozen=True):
     initial: bytes = b""
 
 
-def index_of(part: Part, snapshot: LmdbSnapshot, recent: RecentHistory | None) -> "ReferenceIndex":
+def index_of(part: Part, snapshot: LmdbSnapshot, recent: RecentHistory | None) -> ReferenceIndex:
     """Return the index of *part* in *snapshot*, and keep it in *recent* for the next change."""
     if recent is None:
         return ReferenceIndex(part, snapshot)

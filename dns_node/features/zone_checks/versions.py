@@ -29,7 +29,7 @@ class Rows:
             return self.changed[owner]
         return self.snapshot.node(self.zone_id, owner) or {}
 
-    def apply(self, diffs: Iterable[RRsetDiff], *, is_after: bool) -> "Rows":
+    def apply(self, diffs: Iterable[RRsetDiff], *, is_after: bool) -> Rows:
         """Take the RRsets from one side of *diffs*, and return these rows."""
         for each in diffs:
             node = {**self.node(each.owner), each.rrtype: each.after if is_after else each.before}

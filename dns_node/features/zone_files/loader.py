@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable, Coroutine, Iterable, Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import batched, islice
-from typing import Any, TypeVar
+from typing import Any
 
 from msgspec import structs
 from twisted.internet.defer import (
@@ -71,7 +71,6 @@ SLICE_OCTETS_MAX = 128 * 1024
 SLICES_AHEAD = 2
 """Number of chunks of a large zone in flight, so that replication overlaps with disk writes."""
 
-T = TypeVar("T")
 
 Propose = Callable[[Edits], Coroutine[Any, Any, Answer]]
 """Makes a change (`ReplicatedStore.change`); never raises."""
@@ -328,7 +327,7 @@ class Loader:
             report.add_answer("zone_files", answer)
             loss = NO_LOSS  # The first command was checked against the total loss.
 
-    def _in_thread(self, function: Callable[..., T], *arguments: Any) -> "Deferred[T]":
+    def _in_thread[T](self, function: Callable[..., T], *arguments: Any) -> Deferred[T]:
         return self._thread.run(run_in_pool, self._reactor, function, *arguments)
 
     async def _finish(

@@ -357,7 +357,7 @@ class ZoneTable:
                     source += " (suspended)"
                 records = str(zone.records) if shown.may_read_zone(apex) else "-"
                 rows.append((name_text(apex), str(zone.serial), records, source))
-                widths = list(map(max, widths, map(len, rows[-1])))
+                widths = list(map(max, widths, map(len, rows[-1]), strict=False))
         lines = in_slices(table(heads, rows, widths), reactor)
         return VerbReply(tuple([line async for line in lines]))
 

@@ -6,6 +6,9 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import groupby
 from typing import Any, Final
 
+lazy import pymysql
+lazy from pymysql.cursors import SSCursor
+
 from dns_node.config.backends_section import BackendSection, port_of
 from dns_node.integrations.backends.coredns_rows import (
     FEEDER,
@@ -52,8 +55,6 @@ class CorednsTables(Target):
     def open(self) -> Mapping[str, str]:
         """Connect, create missing tables, and return {zone name: version} for the zones that were
         written earlier."""
-        import pymysql
-
         self.close()
         backend = self._backend
         with self._errors():
@@ -119,8 +120,6 @@ class CorednsTables(Target):
     def _write_zone(self, name: str, copy: ZoneCopy | None, revision: int) -> str:
         """Write one zone, or delete it if *copy* is None. Return the reason if the database rejects
         it, otherwise ''."""
-        import pymysql
-
         try:
             with self._connection.cursor() as cursor:
                 feeder, found, there = _run(
@@ -162,8 +161,6 @@ class CorednsTables(Target):
         )
 
     def _checksums(self) -> Iterator[tuple[int, str]]:
-        from pymysql.cursors import SSCursor
-
         with self._connection.cursor(SSCursor) as cursor:  # Streams rows to save memory.
             cursor.execute(
                 "SELECT zone_id, hostname, type, data, ttl, online FROM records ORDER BY zone_id"
@@ -235,8 +232,6 @@ def _run(cursor: Any, statements: Iterable[Statement]) -> list[Sequence[tuple[An
 def _reason(error: Exception) -> str:
     """Return the database's error message, or a message that the server does not behave like
     MySQL."""
-    import pymysql
-
     if not isinstance(error, (pymysql.MySQLError, _DifferentError)):
         return f"it does not answer like a MySQL server ({type(error).__name__}: {error})."
     return f"{error.args[-1] if error.args else error}.".replace("..", ".")

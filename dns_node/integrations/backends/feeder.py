@@ -138,7 +138,8 @@ class Feeder:
             self._repaired += len(found.damaged)
             _log.warning(
                 "backend %s: somebody else has changed %s; repairing: %s",
-                self._about.name, counted(len(found.damaged), "zone"), first_few(found.damaged, NAMES_SHOWN),
+                self._about.name, counted(len(found.damaged), "zone"),
+                first_few(found.damaged, NAMES_SHOWN),
             )  # fmt: skip
         for name in found.others if self._removes_others else ():
             if name not in self.ledger.held:

@@ -35,7 +35,7 @@ class LastKnown:
         """Return the saved zone versions, or None if there are none."""
         try:
             backend, held = _decode(self._path.read_bytes())
-        except (OSError, ValueError, msgspec.MsgspecError):
+        except OSError, ValueError, msgspec.MsgspecError:
             return None
         return held if backend == self._backend else None
 

@@ -1,6 +1,6 @@
 """Queries a nameserver over UDP for the SOA serials of many zones at once."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from itertools import batched
 from typing import Final
 
@@ -43,7 +43,7 @@ def ask_serials(
 
 
 def _ask(
-    server: Endpoint, source: Endpoint, zones: list[str], world: World
+    server: Endpoint, source: Endpoint, zones: Sequence[str], world: World
 ) -> Mapping[str, int | None]:
     queries = [
         dns.message.make_query(zone, dns.rdatatype.SOA, id=world.rng.getrandbits(16), flags=0)
@@ -56,7 +56,7 @@ def _ask(
     for index, octets in replies.items():
         try:
             reply = dns.message.from_wire(octets, ignore_trailing=True)
-        except (dns.exception.DNSException, ValueError):
+        except dns.exception.DNSException, ValueError:
             continue
         if queries[index].is_response(reply):
             found[zones[index]] = _serial_in(reply)

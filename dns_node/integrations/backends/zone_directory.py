@@ -53,7 +53,7 @@ def parse_log(octets: bytes) -> dict[str, WrittenZone]:
     for line in octets.splitlines():
         try:
             name, *rest = _line_decoder.decode(line)
-        except (msgspec.MsgspecError, ValueError):
+        except msgspec.MsgspecError, ValueError:
             continue
         if len(rest) == 2:
             written[name] = WrittenZone(*rest)

@@ -34,6 +34,7 @@ from dns_node.service.scheduler import task
 from dns_node.service.slices import in_slices
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
+lazy from dns_node.integrations.directadmin.client import PanelClient
 
 NOT_COMPARED: Final = AlarmKind("directadmin", Audience.CLUSTER, Place("setting", "directadmin"))
 
@@ -145,9 +146,6 @@ class PanelComparison:
         return problem
 
     async def _ask_by_client(self, server: DirectAdminServer, password: str) -> frozenset[WireName]:
-        # Imported late: the import is slow, and most clusters don't use DirectAdmin.
-        from dns_node.integrations.directadmin.client import PanelClient
-
         client = PanelClient(self._reactor, server, password, world=self._api.world)
         return await client.list_domains()
 

@@ -52,7 +52,7 @@ def read_page(status: int, body: bytes) -> Page:
         found = msgspec.json.decode(body, type=dict[str, msgspec.Raw])
     except msgspec.ValidationError:
         raise ListError("its response is not a domain list") from None
-    except (msgspec.DecodeError, RecursionError):
+    except msgspec.DecodeError, RecursionError:
         return Page(_names(_read_form(body.decode("latin-1").strip())))
     if "error" in found and _read(found["error"], int | str) not in (0, "0", ""):
         raise ListError("it answers with an error")

@@ -7,6 +7,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
+lazy import pymysql  # type: ignore[import-untyped, unused-ignore]
+
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.master_file import read_master_file
 from dns_node.integrations.directadmin.gateway import Database
@@ -60,8 +62,6 @@ def _read_sqlite(database: Database, starts: Sequence[Path]) -> list[tuple[str, 
 
 
 def _read_mysql(database: Database) -> list[tuple[str, ...]]:
-    import pymysql  # type: ignore[import-untyped, unused-ignore]
-
     where = f"{database.host}:{database.port}"
     try:
         link = pymysql.connect(
@@ -104,6 +104,6 @@ def _serial(domain: str, text: str) -> int | None:
     try:
         apex = parse_name(domain)
         node = read_master_file(domain, text, origin=apex, is_evaluated=False).nodes.get(apex, {})
-    except (ParseError, InputError):
+    except ParseError, InputError:
         return None
     return soa_serial(node[SOA].rdatas[0]) if SOA in node else None

@@ -352,6 +352,6 @@ def _credentials(headers: Mapping[str, str]) -> tuple[str, str]:
         return "", ""
     try:
         name, _, secret = base64.b64decode(given.strip(), validate=True).decode().partition(":")
-    except (binascii.Error, UnicodeDecodeError):
+    except binascii.Error, UnicodeDecodeError:
         return "", ""
     return account_name(name), secret

@@ -74,7 +74,7 @@ async def negotiate(call: Call) -> HttpReply:
 
 async def _search_zones(
     call: Call, snapshot: LmdbReader
-) -> AsyncGenerator[tuple[WireName, ZoneHeader], None]:
+) -> AsyncGenerator[tuple[WireName, ZoneHeader]]:
     async for apex, header in in_slices(snapshot.zones(), call.api.reactor):
         if call.actor.may_somewhere(Need("update", plain(apex)), call.api.store.now_ms()):
             yield apex, header

@@ -100,7 +100,7 @@ class ImportActions:
         shutil.rmtree(self._upload_dir, ignore_errors=True)
 
 
-async def _wait(reactor: Any, process: "subprocess.Popen[bytes]") -> None:
+async def _wait(reactor: Any, process: subprocess.Popen[bytes]) -> None:
     """Wait until *process* ends, and kill it after `TIMEOUT_S`. Raises ActionError if it fails."""
     deadline_s = reactor.seconds() + TIMEOUT_S
     while process.poll() is None:

@@ -104,7 +104,7 @@ class ImportRun:
     _repeated: set[str] = field(default_factory=set)
     """The warnings about the source's files, as the node repeats them when it loads the zones."""
 
-    def rehearsal(self) -> "ImportRun":
+    def rehearsal(self) -> ImportRun:
         """Return a new dry run of the same import."""
         node = replace(self.node, is_dry_run=True)
         return ImportRun(

@@ -26,7 +26,7 @@ class StoredClients(msgspec.Struct, frozen=True):
     continents: tuple[str, ...]
 
     @classmethod
-    def of(cls, clients: Clients) -> "StoredClients":
+    def of(cls, clients: Clients) -> StoredClients:
         """Return the serializable form of *clients*."""
         return cls(tuple(clients.addresses.networks()), clients.countries, clients.continents)
 

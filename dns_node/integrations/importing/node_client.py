@@ -16,7 +16,7 @@ from dataclasses import dataclass, field
 from glob import escape
 from hashlib import sha256
 from itertools import chain
-from typing import Any, TypeVar
+from typing import Any
 from urllib.parse import quote
 
 import msgspec
@@ -48,8 +48,6 @@ from dns_node.wire.names import canonical_key, name_text, parse_name
 from dns_node.wire.rdata import parse_rdata, parse_type
 from dns_node.wire.rrset import Node, RRset, WireName
 from dns_node.wire.rrtypes import DNSKEY
-
-Reply = TypeVar("Reply")
 
 LOCK_FILE = "import.lock"
 
@@ -309,7 +307,7 @@ class RunningNode:
     def _options(self) -> list[str]:
         return ["force"] * self.is_forced + ["dry-run"] * self.is_dry_run
 
-    def _get(self, line: str, member: str, shape: type[Reply]) -> Reply:
+    def _get[Reply](self, line: str, member: str, shape: type[Reply]) -> Reply:
         return msgspec.convert(self._ask(line)[member], shape)
 
     def _change(self, *lines: str) -> Change:

@@ -116,7 +116,9 @@ class ResolverImport:
             self._plan_setting(RECURSION, own)
         zones = (*plan.configuration.zones, *self._nested)
         configuration = replace(plan.configuration, zones=zones)
-        self._private = with_private_zones(plan.configuration, self._nested, found, addresses_of(clients))
+        self._private = with_private_zones(
+            plan.configuration, self._nested, found, addresses_of(clients)
+        )
         is_limited = not addresses_of(self._node.setting(QUERY).value).is_public
         has_zones = configuration.zones or plan.settings.get(SECONDARIES)
         needs_limit = has_zones or (is_limited and found.serves_clients)

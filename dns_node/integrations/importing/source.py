@@ -69,7 +69,7 @@ class Source:
     folder: str = "import"
     has_unknown_view: bool = False
     """Whether the old server chooses which view's contents *read* returns."""
-    files: "Folder" = field(default_factory=lambda: Folder())
+    files: Folder = field(default_factory=lambda: Folder())
     """The old server's files, which include its DNSSEC keys."""
     path: str = ""
     """The main configuration file among *files*, or '' if the source is not a configuration."""
@@ -102,7 +102,7 @@ class Folder:
         place = self.place(path)
         try:
             os.lstat(place)
-        except (FileNotFoundError, ValueError):
+        except FileNotFoundError, ValueError:
             return None
         except OSError:
             pass  # The file may exist; reading it reports the reason.

@@ -141,4 +141,4 @@ def _matches(name: str, pattern: str) -> bool:
 
 
 def _common_end(file: Parts, path: Parts, is_same: Callable[[str, str], bool]) -> int:
-    return sum(takewhile(bool, map(is_same, reversed(file), reversed(path))))
+    return sum(takewhile(bool, map(is_same, reversed(file), reversed(path), strict=False)))

@@ -202,7 +202,7 @@ def _parse_private_key(text: str, role: str) -> SigningKey:
         raise _invalid(f"The private key is longer than {PRIVATE_KEY_CHARACTERS_MAX} characters")
     try:
         (found,) = parse_key_files(text)
-    except (ValueError, TypeError, UnsupportedAlgorithm):  # Their messages may quote the key.
+    except ValueError, TypeError, UnsupportedAlgorithm:  # Their messages may quote the key.
         hint = f"Give one key as pdnsutil exports it, of the algorithms {', '.join(ALGORITHMS)}."
         raise _invalid("Key could not be parsed.", hint) from None
     if found.pair.algorithm in RSA_HASHES and _bits_of(found.pair) < RSA_BITS_MIN:

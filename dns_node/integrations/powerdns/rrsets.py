@@ -8,7 +8,7 @@ import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Any, Final, Literal, TypeVar, cast
+from typing import Any, Final, Literal, cast
 
 from dns_node.cluster.operations.note_values import COMMENTS_MAX, Comment
 from dns_node.diagnostics.errors import first_problems
@@ -41,8 +41,6 @@ origin."""
 _BEFORE_COMMENT: Final = re.compile(r'(?:[^";\\]|\\.|"(?:[^"\\]|\\.)*+")*+(?=;)')
 """Matches record content up to the first semicolon that is neither quoted nor escaped."""
 
-T = TypeVar("T")
-
 
 @dataclass(frozen=True, slots=True)
 class RRsetEdit:
@@ -68,7 +66,7 @@ class RRsetEdit:
     order: tuple[bytes, ...] = ()
 
 
-def member(of: Any, name: str, kind: type[T] | tuple[type, ...], what: str) -> T:
+def member[T](of: Any, name: str, kind: type[T] | tuple[type, ...], what: str) -> T:
     """Return the member *name* of the JSON object *of*. Raises ParseError if it is missing or not
     of type *kind*, which *what* names in the message."""
     found = of.get(name) if isinstance(of, dict) else None
@@ -257,7 +255,7 @@ class _Reader:
             tuple(rdatas.values()), tuple(order),
         )  # fmt: skip
 
-    def _read(self, read: Callable[[], T], where: str = "") -> T | None:
+    def _read[T](self, read: Callable[[], T], where: str = "") -> T | None:
         try:
             return read()
         except ParseError as error:

@@ -118,7 +118,7 @@ async def check_same_records(
     ours = {_contents(replies.describe_rrset(*found)) async for found in shown}
     try:
         is_same = ours == set(map(_contents, rrsets))
-    except (AttributeError, LookupError, TypeError):
+    except AttributeError, LookupError, TypeError:
         is_same = False
     if not is_same:
         hint = "Use PATCH, or leave out 'rrsets'."

@@ -121,7 +121,7 @@ class RedisStore:
         return client.pipeline() if self._is_cluster else client.pipeline(transaction=False)
 
 
-def _connect(section: SharedCacheSection) -> "Redis | RedisCluster":
+def _connect(section: SharedCacheSection) -> Redis | RedisCluster:
     places = [(server.host, server.port) for server in section.servers]
     common: dict[str, Any] = {
         "socket_timeout": TIMEOUT_S, "socket_connect_timeout": TIMEOUT_S,

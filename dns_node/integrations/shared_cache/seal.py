@@ -73,7 +73,7 @@ class Seal(msgspec.Struct, frozen=True):
         entry = RRsetEntry(key, payload[_HEAD.size :], expires_s, state)
         try:
             check(entry)
-        except (msgspec.DecodeError, ValueError, IndexError):  # written by another release
+        except msgspec.DecodeError, ValueError, IndexError:  # written by another release
             return None
         # Clocks differ a little, and an entry must not seem to be from the future.
         entry.expires_s = min(expires_s, now_s + ttl_s_of(entry))

@@ -18,6 +18,7 @@ from collections import deque
 from collections.abc import Awaitable, Callable, Iterator
 from itertools import batched, chain
 from typing import Any, TextIO
+lazy import termios
 
 from twisted.internet.defer import ensureDeferred
 from twisted.internet.task import deferLater
@@ -63,6 +64,7 @@ from dns_node.interfaces.console.shared_terminal import (
 from dns_node.service.actions.progress import SHOWN_EVERY_S, ProgressLine
 from dns_node.service.actions.replies import DONE, STALE, UNKNOWN, VerbReply
 from dns_node.service.alarms import AlarmKind
+lazy from dns_node.system.process import set_title
 
 BACKGROUND_POLL_S = 1.0
 COMPLETION_S = 1.0
@@ -143,8 +145,6 @@ class Console:
     def start(self) -> None:
         """Start the thread that reads console input. Call this from the main thread."""
         if self._is_terminal:
-            import termios
-
             # A node in the background must not be stopped by the kernel because its console
             # touches the terminal; reads fail instead, and are tried again.
             signal.signal(signal.SIGTTIN, signal.SIG_IGN)
@@ -189,8 +189,6 @@ class Console:
         if self._logs is not None:
             self._logs.stop()
         if self._terminal_state is not None and self._is_foreground():
-            import termios
-
             with contextlib.suppress(termios.error):
                 termios.tcsetattr(self._descriptor, termios.TCSANOW, self._terminal_state)
 
@@ -209,7 +207,7 @@ class Console:
             self._progress.clear()
             self._print((text,))
 
-    async def _handle(self, lines: list[str], counts: "queue.SimpleQueue[int]") -> None:
+    async def _handle(self, lines: list[str], counts: queue.SimpleQueue[int]) -> None:
         def id_of(index: int) -> bytes:
             return line_id(self._batch_id, self._position.answered + 1 + index)
 
@@ -234,8 +232,6 @@ class Console:
     # ---- the console's thread
 
     def _run(self) -> None:
-        from dns_node.system.process import set_title
-
         set_title("console")
         try:
             if not self._resume():
@@ -509,7 +505,7 @@ class Console:
                 except KeyboardInterrupt:
                     if self._confirm_stop(self._reader):
                         raise
-                except (EOFError, ValueError):
+                except EOFError, ValueError:
                     return
                 except OSError:  # EIO: sent to the background while reading
                     self._is_stopped.wait(BACKGROUND_POLL_S)
@@ -528,7 +524,7 @@ class Console:
         loss = " and discard the open transaction" if self._session.talk.transaction else ""
         try:
             return reader.confirm(f"Stop this node{loss}?")
-        except (EOFError, KeyboardInterrupt):
+        except EOFError, KeyboardInterrupt:
             return False
 
     def _complete(self, line: str) -> list[str]:

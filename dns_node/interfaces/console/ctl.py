@@ -38,7 +38,7 @@ import struct
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Any, NamedTuple, TextIO
+from typing import Any, NamedTuple, TextIO
 
 from dns_node.config.image import image_name
 from dns_node.diagnostics.printable import fit_to_terminal, say
@@ -50,10 +50,10 @@ from dns_node.interfaces.console.script_reader import ScriptReader
 from dns_node.interfaces.console.shell_question import confirm_in_shell, is_typed_command
 from dns_node.system.unix_socket import path_to_connect
 from dns_node.system.world import World
-
-if TYPE_CHECKING:
-    from dns_node.interfaces.console.line_reader import LineReader
-    from dns_node.interfaces.console.remote_node import RemoteNode
+lazy from dns_node.interfaces.console.file_transfer import answer_node
+lazy from dns_node.interfaces.console.line_reader import LineReader, open_reader, prompt_for
+lazy from dns_node.interfaces.console.remote_node import RemoteNode, TokenRefusedError
+lazy from dns_node.system.systemd_service import STATE_DIRECTORY, why_unreachable
 
 DONE, REFUSED, UNKNOWN, NO_NODE, DIFFERS = 0, 1, 2, 3, 4
 HISTORY_FILE = "~/.dns-node-history"
@@ -83,12 +83,12 @@ class _Line(NamedTuple):
 
     text: str
     is_typed: bool = False
-    reader: "ScriptReader | LineReader | None" = None
+    reader: ScriptReader | LineReader | None = None
     confirm: Callable[[], bool] | None = None
 
 
 def run_ctl(
-    node: "str | RemoteNode",
+    node: str | RemoteNode,
     words: Sequence[str],
     out: TextIO | None = None,
     err: TextIO | None = None,
@@ -285,10 +285,8 @@ def _worse(one: int, other: int) -> int:
     return max(one, other, key=lambda status: (_has_failed(status), status))
 
 
-def _read_typed_lines(world: World, node: "str | RemoteNode", client: _Client) -> Iterator[_Line]:
+def _read_typed_lines(world: World, node: str | RemoteNode, client: _Client) -> Iterator[_Line]:
     """Yield the lines of the line editor as `_read_standard_input` does, until QUIT or Ctrl-D."""
-    from dns_node.interfaces.console.line_reader import open_reader, prompt_for
-
     greeting = "HELP lists the verbs. Ctrl-D or QUIT leaves this console; the node keeps running."
     say(fit_to_terminal(greeting, sys.stdout))
     name, history = " ".join(("ctl", *client.options)), os.path.expanduser(HISTORY_FILE)
@@ -343,14 +341,12 @@ def ask_node(data_dir: str, request: dict[str, Any], out: TextIO, *, world: Worl
 
 
 def _report_connect_error(
-    node: "str | RemoteNode", error: OSError, printer: Output, *, is_json: bool
+    node: str | RemoteNode, error: OSError, printer: Output, *, is_json: bool
 ) -> int:
     """Say why the connection to *node* has failed, and return the exit status."""
     if isinstance(node, str):
         printer.notify(_describe_connect_error(node, error))
         return NO_NODE
-    from dns_node.interfaces.console.remote_node import TokenRefusedError
-
     printer.notify(node.describe(error))
     if not isinstance(error, TokenRefusedError):
         return NO_NODE
@@ -362,8 +358,6 @@ def _report_connect_error(
 def _describe_connect_error(data_dir: str, error: OSError) -> str:
     """Return the error message for a connection to the node on *data_dir* that failed with
     *error*."""
-    from dns_node.system.systemd_service import STATE_DIRECTORY, why_unreachable
-
     is_unused_default = data_dir.endswith("/data/alone") and not os.path.isdir(data_dir)
     if (is_unused_default or data_dir.startswith(STATE_DIRECTORY)) and (why := why_unreachable()):
         return why
@@ -390,7 +384,7 @@ def _describe_connect_error(data_dir: str, error: OSError) -> str:
 
 
 def completions(
-    node: "str | RemoteNode", line: str, interface: str = "ctl", *, world: World
+    node: str | RemoteNode, line: str, interface: str = "ctl", *, world: World
 ) -> list[str]:
     """Return the completions that *node* offers for the last word of *line*,
     including their trailing space. Empty if no node answers."""
@@ -406,12 +400,12 @@ def completions(
                 if "exit" in reply:
                     break
                 found.append(str(reply["text"]))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return []
     return found
 
 
-def _connect(world: World, node: "str | RemoteNode", timeout_s: float) -> socket.socket:
+def _connect(world: World, node: str | RemoteNode, timeout_s: float) -> socket.socket:
     if not isinstance(node, str):
         return node.connect(world, timeout_s)
     link = world.new_socket(socket.AF_UNIX, socket.SOCK_STREAM)
@@ -430,8 +424,6 @@ class _NoOutcomeError(Exception):
 
 
 def _send_files(link: socket.socket, request: dict[str, Any], wanted: dict[str, Any]) -> None:
-    from dns_node.interfaces.console.file_transfer import answer_node
-
     node_uid = 0  # A remote node controls no path on this machine.
     if link.family == socket.AF_UNIX:
         peer = link.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, struct.calcsize("3I"))

@@ -62,10 +62,10 @@ class Host(Protocol):
     progress_every_s: float
     run: Callable[[Any], Deferred[Any]]
 
-    def begin(self, protocol: "ControlProtocol") -> Session | None:
+    def begin(self, protocol: ControlProtocol) -> Session | None:
         """Return the session for a new connection; None if there are too many."""
 
-    def end(self, protocol: "ControlProtocol") -> None:
+    def end(self, protocol: ControlProtocol) -> None:
         """Unregister a closed connection."""
 
 
@@ -176,7 +176,7 @@ class ControlProtocol(LineOnlyReceiver):
         try:
             reactor, write = self._interface.reactor, self.transport.write
             return await fetch_files(reactor, write, self._file_lines, wanted)
-        except (ValueError, msgspec.ValidationError):
+        except ValueError, msgspec.ValidationError:
             self.transport.loseConnection()
             return NOT_SENT
         finally:
@@ -268,7 +268,7 @@ async def _read_request(session: Session, raw: bytes) -> dict[str, Any] | VerbRe
             line = without_final_semicolon(session.table, line)
         waiting = [] if arguments else first_whole_lines(map(str, request.get("waiting", ())))
         session.talk.terminal = msgspec.convert(request.get("terminal"), Terminal | None)
-    except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
+    except ValueError, KeyError, TypeError, AttributeError, RecursionError:
         if session.talk.transaction is not None:
             session.talk.transaction.problems.append("a request could not be read")
         return VerbReply(('a request is one line: {"line": "…", "cwd": "…"}',), REFUSED)
@@ -306,7 +306,7 @@ def _peer(transport: Any) -> tuple[int, str]:
         )
         pid, uid, _ = struct.unpack("3i", credentials)
         return pid, user_name(uid)
-    except (OSError, AttributeError):
+    except OSError, AttributeError:
         return 0, ""
 
 

@@ -3,12 +3,10 @@
 import os
 import re
 import sys
-from typing import TYPE_CHECKING, Any, Final, TextIO
+from typing import Any, Final, TextIO
 
 from dns_node.diagnostics.printable import printable, say, tolerate_encoding
-
-if TYPE_CHECKING:
-    from dns_node.service.actions.progress import ProgressLine
+lazy from dns_node.service.actions.progress import ProgressLine
 
 REPEATED_LINES_MAX: Final = 8
 """Number of lines of a failed reply that are repeated on standard error, besides the last one."""
@@ -41,8 +39,6 @@ class Output:
     def show(self, message: dict[str, Any]) -> None:
         """Print one *message* of the node: a line of the reply, a notice or a progress report."""
         if "progress" in message:
-            from dns_node.service.actions.progress import ProgressLine  # slow to import
-
             self._progress = self._progress or ProgressLine(sys.stderr)
             self._progress.show(printable(str(message["progress"])))
             return
@@ -74,7 +70,7 @@ class Output:
     def _is_redirected(self) -> bool:
         try:
             is_shared = os.path.sameopenfile(self._out.fileno(), self.err.fileno())
-        except (OSError, ValueError):  # A caller collects the output in memory.
+        except OSError, ValueError:  # A caller collects the output in memory.
             return False
         return not is_shared and not self._out.isatty()
 

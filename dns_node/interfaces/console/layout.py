@@ -128,9 +128,9 @@ def _fit_table(rows: Sequence[Row], columns: int) -> Iterator[str]:
         yield from (Heading(row) if row.cells is heads else printable(row) for row in rows)
     elif widths := _widths(rows[:_ROWS_MEASURED], columns):
         for row in rows:
-            cells = map(wrap, map(printable, row.cells), widths)
+            cells = map(wrap, map(printable, row.cells), widths, strict=False)
             for parts in zip_longest(*cells, fillvalue=""):
-                line = _GAP.join(map(str.ljust, parts, widths)).rstrip()
+                line = _GAP.join(map(str.ljust, parts, widths, strict=False)).rstrip()
                 yield Heading(line) if row.cells is heads else line
     else:
         indent = max(map(len, heads)) + len(_GAP)

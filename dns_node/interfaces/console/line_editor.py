@@ -189,7 +189,7 @@ class LineEditor(LineReader):
             earlier += self._keyboard.read_keys()
         try:
             answer = self._read_answer(prompt)
-        except (EOFError, KeyboardInterrupt):
+        except EOFError, KeyboardInterrupt:
             lines = split_lines("".join(press.data for press in earlier))
             self._skip_pasted(sum(map(bool, lines)))
             raise

@@ -9,6 +9,7 @@ import sys
 from typing import Final
 
 from dns_node.interfaces.console.plain_reader import Completer, LineReader, terminal_columns
+lazy from dns_node.interfaces.console.line_editor import LineEditor
 
 __all__ = [
     "STILL_RUNNING",
@@ -53,8 +54,6 @@ def open_reader(
     With *keeps_keyboard*, the line editor keeps Ctrl-C from becoming a signal between lines too.
     """
     if can_edit():
-        from dns_node.interfaces.console.line_editor import LineEditor
-
         return LineEditor(complete, history_file, keeps_keyboard=keeps_keyboard)
     if isinstance(sys.stdin, io.TextIOWrapper):
         sys.stdin.reconfigure(errors="surrogateescape")  # Survive invalid UTF-8.

@@ -46,7 +46,7 @@ def _converted(lines: Iterable[str], time_zone: tzinfo) -> Iterator[str]:
     def local_time(match: re.Match[str]) -> str:
         try:
             return f"{datetime.fromisoformat(match[1]).astimezone(time_zone):%Y-%m-%d %H:%M:%S %Z}"
-        except (ValueError, OverflowError):
+        except ValueError, OverflowError:
             return match[0]
 
     def convert(text: str) -> str:

@@ -15,6 +15,10 @@ from typing import Final
 from dns_node.config.image import image_name
 from dns_node.config.option_parser import home
 from dns_node.system.running_nodes import RunningNode, is_trusted, running_nodes
+lazy from dns_node.cluster.members.join_options import for_ctl
+lazy from dns_node.config.launch import data_dir_of
+lazy from dns_node.config.node_options import node_arguments
+lazy from dns_node.diagnostics.errors import InputError, Problem
 
 DATA_DIR_VARIABLE: Final = "DNS_NODE_DATA_DIR"
 _INDIRECT_VARIABLES: Final = ("DNS_NODE_DATA_DIR_FILE", "DNS_NODE_JOIN", "DNS_NODE_JOIN_FILE")
@@ -117,11 +121,6 @@ def _matching(options: Namespace, running: Sequence[RunningNode]) -> list[Runnin
 
 
 def _configured_data_dir(options: Namespace, running: Sequence[RunningNode]) -> str:
-    from dns_node.cluster.members.join_options import for_ctl
-    from dns_node.config.launch import data_dir_of
-    from dns_node.config.node_options import node_arguments
-    from dns_node.diagnostics.errors import InputError, Problem
-
     try:
         return data_dir_of(for_ctl(node_arguments(options)))
     except InputError as error:

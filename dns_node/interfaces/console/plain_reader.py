@@ -117,7 +117,7 @@ class LineReader:
         answer, and runs afterwards. Ctrl-C and Ctrl-D mean no, and skip the rest of a paste."""
         try:
             answer = self._read_new_answer("Do it anyway? [y/N] ")
-        except (EOFError, KeyboardInterrupt, OSError):
+        except EOFError, KeyboardInterrupt, OSError:
             self._skip_pasted()
             answer = ""
         if answer is None:
@@ -137,7 +137,7 @@ class LineReader:
         try:
             self._write(prompt)
             return _read_terminal_line()
-        except (EOFError, KeyboardInterrupt):
+        except EOFError, KeyboardInterrupt:
             self._write("\n")
             raise
 

@@ -82,7 +82,7 @@ class RemoteNode:
         try:
             document = json.loads(body)
             why = f"{why}: {document['detail']}"
-        except (ValueError, KeyError, TypeError):
+        except ValueError, KeyError, TypeError:
             raise OSError(why) from None
         if reply.status in (401, 403):
             raise TokenRefusedError(why, json.dumps(document))

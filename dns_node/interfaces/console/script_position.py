@@ -26,11 +26,11 @@ class Position(NamedTuple):
         """Whether the answered lines have left a transaction open."""
         return self.done < self.answered
 
-    def start(self, count: int) -> "Position":
+    def start(self, count: int) -> Position:
         """Return the position with the next *count* lines under way."""
         return Position(self.done, self.answered, self.answered + count)
 
-    def answer(self, *, is_in_transaction: bool) -> "Position":
+    def answer(self, *, is_in_transaction: bool) -> Position:
         """Return the position after the next reply."""
         number = self.answered + 1
         return Position(self.done if is_in_transaction else number, number, self.started)

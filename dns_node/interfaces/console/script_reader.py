@@ -17,6 +17,7 @@ from dns_node.interfaces.console.continued_lines import (
     join_record,
 )
 from dns_node.system.world import World
+lazy from dns_node.diagnostics.utf8 import NOT_TEXT, TextStream
 
 READ_OCTETS: Final = 65_536
 _LINE_END: Final = re.compile(r"\r\n?|\n")
@@ -47,8 +48,6 @@ class ScriptDecoder:
     """
 
     def __init__(self, characters_max: int):
-        from dns_node.diagnostics.utf8 import TextStream  # Late, because it slows every `ctl`.
-
         self._characters_kept = characters_max + 1
         self._stream = TextStream()
         self._is_at_line_end = True
@@ -91,7 +90,7 @@ class ScriptReader:
         self._has_ended = False
         self._error: OSError | None = None
 
-    def __iter__(self) -> "ScriptReader":
+    def __iter__(self) -> ScriptReader:
         return self
 
     def __next__(self) -> str:
@@ -144,8 +143,6 @@ class ScriptReader:
         except OSError as error:
             self._error, self._has_ended = error, True
         except UnicodeError:
-            from dns_node.diagnostics.utf8 import NOT_TEXT
-
             self._error, self._has_ended = OSError(errno.EILSEQ, NOT_TEXT), True
 
     def is_empty(self) -> bool:

@@ -4,6 +4,8 @@ import os
 from pathlib import Path
 from typing import Final
 
+lazy from dns_node.interfaces.console.plain_reader import LineReader
+
 _WRAPPERS: Final = (b"sudo", b"doas")
 
 
@@ -37,6 +39,4 @@ def _parent_of_wrapper(pid: int) -> int | None:
 
 def confirm_in_shell() -> bool:
     """Return whether the user wants the change that the node has just warned of."""
-    from dns_node.interfaces.console.plain_reader import LineReader  # slow to import
-
     return LineReader(lambda _: ()).confirm_change()

@@ -347,7 +347,7 @@ def _translate(
     for meant, phrases in table.items():
         for phrase in phrases:
             parts = phrase.removesuffix("$").split()
-            if len(words) < len(parts) or not all(map(_fits, parts, words)):
+            if len(words) < len(parts) or not all(map(_fits, parts, words, strict=False)):
                 continue
             rest = words[len(parts) :]
             if phrase.endswith("$") and not all(map(_is_option, rest)):

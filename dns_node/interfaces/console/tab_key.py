@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from dns_node.diagnostics.printable import printable
+lazy from dns_node.service.actions import tokens
 
 LISTED_ROWS_MAX: Final = 20
 PASTE_GAP_MS: Final = 30
@@ -12,8 +13,6 @@ PASTE_GAP_MS: Final = 30
 
 def last_word(line: str) -> str:
     """Return the word at the end of *line* as it was typed; '' after a separator."""
-    from dns_node.service.actions import tokens  # `ctl` starts faster without msgspec.
-
     words = tokens.split_unfinished(line)
     length = sum(len(word.space) + len(word.raw) for word in words)
     return words[-1].raw if words and length == len(line) else ""

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from io import BytesIO
 from itertools import repeat
 from tempfile import SpooledTemporaryFile
-from typing import Any, Final, Protocol, TypeVar
+from typing import Any, Final, Protocol
 
 import msgspec
 from twisted.internet.defer import Deferred
@@ -53,7 +53,7 @@ REPLIES: Final = SharedLimit(64 << 20)
 class Service(Protocol):
     """The handler of HTTP requests."""
 
-    def serve(self, request: "ClientRequest") -> None:
+    def serve(self, request: ClientRequest) -> None:
         """Answer a request that has arrived."""
 
     def find_account(self, headers: Mapping[str, str]) -> str:
@@ -64,14 +64,14 @@ class Service(Protocol):
 class Carrier(Protocol):
     """The interface that a request needs from its HTTP connection (`connections.Connection`)."""
 
-    requests: "dict[ClientRequest, None]"
+    requests: dict[ClientRequest, None]
     service: Service
     reactor: Any
 
-    def identify(self, head: "Head") -> HttpClient:
+    def identify(self, head: Head) -> HttpClient:
         """Return the client of the request with the headers *head*, honouring trusted proxies."""
 
-    def cut(self, request: "ClientRequest", response: HttpResponse) -> None:
+    def cut(self, request: ClientRequest, response: HttpResponse) -> None:
         """Abort *request*, sending *response* if no reply has been started."""
 
 
@@ -88,7 +88,10 @@ class Head(msgspec.Struct, frozen=True):
 
 def read_head(fields: Mapping[bytes, bytes]) -> Head:
     """Return the `Head` for a request's raw header *fields*."""
-    names, values = map(str, fields, _LATIN_1), map(str, fields.values(), _LATIN_1)
+    names, values = (
+        map(str, fields, _LATIN_1, strict=False),
+        map(str, fields.values(), _LATIN_1, strict=False),
+    )
     headers = dict(zip(names, values, strict=True))
     if ":authority" in headers:  # RFC 9113 section 8.3.1
         headers["host"] = headers[":authority"]
@@ -99,9 +102,6 @@ def read_head(fields: Mapping[bytes, bytes]) -> Head:
         is_browser and (is_http_1_0(fields) or has_rewritten_host(headers))
     )
     return Head(fields, headers, kind.strip().lower() == UPLOADED, is_forwarded)
-
-
-Result = TypeVar("Result")
 
 
 class ClientRequest:
@@ -223,7 +223,7 @@ class ClientRequest:
         if self._work is not None:
             self._work.cancel()
 
-    async def wait_for(self, work: Deferred[Result]) -> Result:
+    async def wait_for[Result](self, work: Deferred[Result]) -> Result:
         """Return the result of *work*, which is cancelled if the client disconnects."""
         self._work = work
         try:

@@ -48,7 +48,7 @@ _HANDSHAKE: Final = 0x16
 class _Decrypted(Protocol):
     """Forwards decrypted TLS data to the connection *outer*."""
 
-    outer: "Connection"
+    outer: Connection
 
     def dataReceived(self, data: bytes) -> None:  # noqa: N802
         """Pass the client's decrypted *data* to the HTTP connection."""
@@ -59,10 +59,10 @@ class _Decrypted(Protocol):
 class Connection(Protocol):
     """One connection, with the requests that are in progress on it."""
 
-    factory: "Connections"
+    factory: Connections
     transport: Any
 
-    def __init__(self, factory: "Connections", network: str):
+    def __init__(self, factory: Connections, network: str):
         self.factory, self.service, self._network = factory, factory.service, network
         self.reactor = factory.reactor
         self.requests: dict[ClientRequest, None] = {}

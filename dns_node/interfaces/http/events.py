@@ -82,7 +82,7 @@ class EventStream:
             Stream(self._counted(call), CONTENT_TYPE), (("X-Accel-Buffering", "no"),)
         )
 
-    async def _counted(self, call: Call) -> AsyncGenerator[bytes, None]:
+    async def _counted(self, call: Call) -> AsyncGenerator[bytes]:
         _followers[call.actor.name] += 1
         try:
             async for event in self._events(call):
@@ -90,7 +90,7 @@ class EventStream:
         finally:
             _followers[call.actor.name] -= 1
 
-    async def _events(self, call: Call) -> AsyncGenerator[bytes, None]:
+    async def _events(self, call: Call) -> AsyncGenerator[bytes]:
         alarms: list[str] | None = None
         jobs = _jobs(call)
         with call.api.store.snapshot() as snapshot:

@@ -47,6 +47,6 @@ def _may_repeat_keys(octets: bytes) -> bool:
         return True
     try:
         again = msgspec.json.encode(msgspec.json.decode(octets))
-    except (msgspec.MsgspecError, RecursionError):
+    except msgspec.MsgspecError, RecursionError:
         return True
     return again.count(b":") != octets.count(b":")

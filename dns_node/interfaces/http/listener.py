@@ -130,7 +130,7 @@ async def _send(connection: Connection, request: ClientRequest, reply: HttpReply
 
 async def _send_parts(
     connection: Connection, request: ClientRequest, head: HttpResponse,
-    octets: AsyncGenerator[bytes, None], size_octets: int | None,
+    octets: AsyncGenerator[bytes], size_octets: int | None,
 ) -> None:  # fmt: skip
     """Send *head*, then stream *octets* at the rate that the client reads them."""
     http, stream, is_head = connection.http, request.stream, request.method == "HEAD"
@@ -174,7 +174,7 @@ async def _finish(connection: Connection, request: ClientRequest, size_octets: i
     connection.finish()
 
 
-async def _in_parts(octets: bytes) -> AsyncGenerator[bytes, None]:
+async def _in_parts(octets: bytes) -> AsyncGenerator[bytes]:
     for start in range(0, len(octets), PART_OCTETS):
         yield octets[start : start + PART_OCTETS]
 

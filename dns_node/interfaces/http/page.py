@@ -186,7 +186,7 @@ def _manual_file(call: Call, name: str) -> WithHeaders:
         raise ActionError.of(
             Code.NOT_FOUND, "The manual has no such page.", "See /manual/index.html."
         ) from None
-    except (OSError, BadZipFile):
+    except OSError, BadZipFile:
         return _why_no_manual()
     content_type = _MANUAL_TYPES.get(Path(name).suffix, "text/plain; charset=utf-8")
     # The theme has style attributes, but the manual shows no text that users have entered.

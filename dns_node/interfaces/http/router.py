@@ -84,7 +84,7 @@ class HttpReply(msgspec.Struct, frozen=True):
     known. With status 101, the Twisted *protocol* takes over the connection."""
 
     status: int
-    octets: bytes | AsyncGenerator[bytes, None]
+    octets: bytes | AsyncGenerator[bytes]
     content_type: str = JSON
     headers: tuple[tuple[str, str], ...] = ()
     size_octets: int | None = None
@@ -381,7 +381,7 @@ def _token(authorization: str) -> str:
     if kind.lower() == "basic":
         try:
             return base64.b64decode(token, validate=True).decode().partition(":")[2]
-        except (binascii.Error, UnicodeDecodeError):
+        except binascii.Error, UnicodeDecodeError:
             return ""
     return token
 

@@ -4,16 +4,14 @@ first."""
 from collections.abc import Iterator, Mapping
 from heapq import heapify, heappop, heapreplace
 from operator import itemgetter
-from typing import Any, Final, Protocol, TypeVar
+from typing import Any, Final, Protocol
 
 KNOWN_WEIGHT: Final = 1
 UNAUTHENTICATED_WEIGHT: Final = 20
 """Usage by unauthenticated clients counts this many times as much as usage by accounts."""
 
-H = TypeVar("H")
 
-
-def eviction_order(held: Mapping[H, tuple[str, int]]) -> Iterator[H]:
+def eviction_order[H](held: Mapping[H, tuple[str, int]]) -> Iterator[H]:
     """Yield the holders of a resource in eviction order.
 
     *held* maps each holder to (owner, usage), oldest holder first. Each step selects the owner with

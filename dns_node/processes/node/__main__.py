@@ -511,7 +511,7 @@ class NodeProcess:
         ports = dict.fromkeys(port for _, port in self._addresses)
         return "port " + ", ".join(map(str, ports))
 
-    def _watch(self, done: "Deferred[Any]") -> None:
+    def _watch(self, done: Deferred[Any]) -> None:
         done.addErrback(self._failed)
 
     def _failed(self, failure: Any) -> None:

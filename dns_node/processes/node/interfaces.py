@@ -3,7 +3,7 @@
 import dataclasses
 from collections.abc import Callable, Mapping, Sequence
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from msgspec.structs import replace
 
@@ -22,10 +22,18 @@ from dns_node.service.node import NodeApi
 from dns_node.system.sockets import without_unavailable_ipv6
 from dns_node.transports.clients import Proxies, parse_proxies
 from dns_node.transports.server_certificate import ServerCertificate
-
-if TYPE_CHECKING:
-    from dns_node.integrations.dyndns.router import DynDnsRouter
-    from dns_node.integrations.pihole.router import PiholeRouter
+lazy from dns_node.integrations.dyndns.router import DynDnsRouter
+lazy from dns_node.integrations.external_dns import webhook
+lazy from dns_node.integrations.pihole.router import PiholeRouter
+lazy from dns_node.integrations.powerdns import (
+    keys,
+    metadata,
+    replies,
+    server,
+    tsig_keys,
+    view_endpoints,
+    zone_endpoints,
+)
 
 NOT_LISTENING: Final = AlarmKind("{}", urgency=Urgency.OUTAGE)
 
@@ -133,16 +141,6 @@ class Interfaces:
 
     @cached_property
     def _powerdns(self) -> _Translated:
-        from dns_node.integrations.powerdns import (
-            keys,
-            metadata,
-            replies,
-            server,
-            tsig_keys,
-            view_endpoints,
-            zone_endpoints,
-        )
-
         endpoints = (
             *server.ENDPOINTS,
             *zone_endpoints.endpoints(self._files, self._features),
@@ -155,21 +153,15 @@ class Interfaces:
 
     @cached_property
     def _external_dns(self) -> _Translated:
-        from dns_node.integrations.external_dns import webhook
-
         endpoints = webhook.endpoints(self._refused)
         return Router(self._api, self._logins, endpoints, "ExternalDNS"), webhook.translate
 
     @cached_property
-    def _dyndns(self) -> "DynDnsRouter":
-        from dns_node.integrations.dyndns.router import DynDnsRouter
-
+    def _dyndns(self) -> DynDnsRouter:
         return DynDnsRouter(self._api, self._logins, self._refused)
 
     @cached_property
-    def _pihole(self) -> "PiholeRouter":
-        from dns_node.integrations.pihole.router import PiholeRouter
-
+    def _pihole(self) -> PiholeRouter:
         return PiholeRouter(self._api, self._features)
 
     async def answer(self, request: HttpRequest) -> HttpReply:

@@ -81,7 +81,7 @@ class WorkerSlot:
     is_spare: bool = False
 
     @classmethod
-    def make(cls, number: int, sockets: WorkerSockets) -> "WorkerSlot":
+    def make(cls, number: int, sockets: WorkerSockets) -> WorkerSlot:
         """Allocate the counters and the control channel for worker *number*."""
         counters = create_memory_file(f"dns-node-counters-{number}")
         os.ftruncate(counters, BLOCK_SIZE_OCTETS)

@@ -85,6 +85,9 @@ from dns_node.transports.native_core import (
 from dns_node.transports.stream_ports import StreamPorts
 from dns_node.transports.timers import UnixClock
 from dns_node.transports.udp import UdpReader
+lazy from dns_node.processes.worker.upstream_keys import read_path
+lazy from dns_node.query_log.dnstap import Dnstap, allowed_events
+lazy from dns_node.query_log.syslog import Syslog
 
 FINISH_S: Final = 3.0
 """How long a stopping worker waits for clients to read their replies."""
@@ -294,8 +297,6 @@ class Worker:
             self._report("the domain sets can't be read", error)
 
     def _read_path(self, server: UrlServer) -> str | None:
-        from dns_node.processes.worker.upstream_keys import read_path  # Rarely needed.
-
         if not isinstance(reader := self._answering.reader, LmdbSnapshot):
             return None
         reader.renew()
@@ -540,12 +541,8 @@ class Worker:
             path = for_node(path, self._node)
             wanted["query_log", path, size] = QueryLog(path, self._node, self._number, size)
         if receiver := settings.syslog:
-            from dns_node.query_log.syslog import Syslog
-
             wanted["syslog", receiver, 0] = Syslog(self._world, receiver)
         if path := settings.dnstap:
-            from dns_node.query_log.dnstap import Dnstap
-
             answers = self._answering.settings
             wanted["dnstap", path, 0] = Dnstap(self._world, path, answers.identity, answers.version)
         # A ring keeps its privacy choices, so those in force at a query apply to it.
@@ -565,8 +562,6 @@ class Worker:
         title = f"{kind.replace('_', '-')}-{self._number}"
         start = partial(EventRing, self._world, writer, title, self._on_lost)
         if kind == "dnstap":
-            from dns_node.query_log.dnstap import allowed_events
-
             return start(0, partial(allowed_events, self._privacy))
         if self._privacy or kind == "syslog":
             prepare = partial(allowed_lines, self._privacy, self._node, self._number)

@@ -56,7 +56,7 @@ def parse_blocks(octets: bytes | memoryview) -> Iterator[RRsetEntry]:
             entries = [RRsetEntry(*row) for row in _decoder.decode(payload)]
             for entry in entries:
                 check(entry)
-        except (msgspec.DecodeError, ValueError, IndexError):
+        except msgspec.DecodeError, ValueError, IndexError:
             return
         yield from entries
         offset += size

@@ -86,11 +86,11 @@ class InvalidationList(msgspec.Struct, frozen=True, array_like=True):
     basis: bytes = b""
     """A digest of the routes and anchors whose changes the list accounts for."""
 
-    def changed(self, **fields: Any) -> "InvalidationList":
+    def changed(self, **fields: Any) -> InvalidationList:
         """Return the next generation, with new values of *fields*."""
         return replace(self, generation=self.generation + 1, **fields)
 
-    def adding(self, invalidation: Invalidation, at_ms: int | None = None) -> "InvalidationList":
+    def adding(self, invalidation: Invalidation, at_ms: int | None = None) -> InvalidationList:
         """Return the list with *invalidation*. If the list is full, its oldest item is dropped,
         and with it all entries that are older than that item."""
         if at_ms is not None and any(
@@ -102,11 +102,11 @@ class InvalidationList(msgspec.Struct, frozen=True, array_like=True):
         floor = items.pop(0).generation if len(items) > INVALIDATIONS_MAX else self.floor
         return self.changed(items=tuple(items), floor=floor)
 
-    def starting_reserve(self, worker: int) -> "InvalidationList":
+    def starting_reserve(self, worker: int) -> InvalidationList:
         """Return the list in which *worker* uses reserve upstreams."""
         return self.changed(on_reserve=self.on_reserve | {worker})
 
-    def ending_reserve(self, *workers: int) -> "InvalidationList":
+    def ending_reserve(self, *workers: int) -> InvalidationList:
         """Return the list in which the provisional entries so far are invalid, and *workers* no
         longer use reserve upstreams."""
         remaining = self.on_reserve.difference(workers)

@@ -19,7 +19,7 @@ class NativeMessageCache:
 
     def __init__(
         self,
-        core: "Core",
+        core: Core,
         recursion: Networks,
         size_octets_max: int,
         stale_s: int = 0,

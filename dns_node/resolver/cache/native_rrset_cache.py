@@ -217,7 +217,7 @@ class NativeRRsetCache(RRsetCache):
         )
 
 
-def _unpack_hit(hit: "_native.RRsetHit") -> FoundRRset:
+def _unpack_hit(hit: _native.RRsetHit) -> FoundRRset:
     row, ttl_s, is_stale, is_due = hit
     entry = RRsetEntry(*row)
     kept, _, _ = unpack(entry, entry.owner, ttl_s, is_stale=is_stale)

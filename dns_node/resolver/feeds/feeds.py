@@ -225,5 +225,5 @@ def last_table(path: Path) -> Table | None:
     """Return the rule table stored at *path*, or None if it is missing or invalid."""
     try:
         return open_table(path)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None

@@ -11,7 +11,7 @@ from datetime import UTC
 from enum import IntEnum, StrEnum
 from functools import cached_property
 from math import inf
-from typing import Any, Generic, Literal, TypeVar
+from typing import Any, Literal
 
 from dns_node.config.block_lists import has_list
 from dns_node.config.device_rules import DeviceRules
@@ -24,7 +24,6 @@ from dns_node.diagnostics.logs import find_time_zone
 from dns_node.resolver.feeds.name_entries import current_entries, expiries_s, texts_for
 from dns_node.wire.names import ROOT
 
-Value = TypeVar("Value")
 Section = PolicySection | Group
 """The settings of one layer."""
 
@@ -49,7 +48,7 @@ class RuleState(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Rule(Generic[Value]):
+class Rule[Value]:
     """A *value* from the settings of *layer*. *cause* is the layer that has suspended it.
 
     A temporary rule ends at *until_s*. A rule that is temporarily off is so until *off_until_s*.
@@ -62,7 +61,7 @@ class Rule(Generic[Value]):
     until_s: float = inf
     off_until_s: float = inf
 
-    def turned_off(self, cause: Layer, until_s: float = inf) -> "Rule[Value]":
+    def turned_off(self, cause: Layer, until_s: float = inf) -> Rule[Value]:
         """Return the rule as switched off by the layer *cause*."""
         return replace(self, state=RuleState.OFF, cause=cause, off_until_s=until_s)
 
@@ -169,7 +168,7 @@ class Layers:
             if self.paused_by(layer) is None
         )
 
-    def unless_paused(self, rule: Rule[Value]) -> Rule[Value]:
+    def unless_paused[Value](self, rule: Rule[Value]) -> Rule[Value]:
         """Return the *rule* for a name, service or list, marked if a pause lifts it."""
         if (cause := self.paused_by(rule.layer)) is not None:
             return replace(rule, state=RuleState.PAUSED, cause=cause)

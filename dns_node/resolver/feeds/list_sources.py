@@ -17,6 +17,7 @@ import msgspec
 
 from dns_node.system.world import World
 from dns_node.transports.host_lookup import FallbackResolver
+lazy from dns_node.transports.http.client import FetchError, describe_proxy, fetch
 
 TIMEOUT_S: Final = 30.0
 SECONDS_MAX: Final = 300.0
@@ -71,7 +72,7 @@ def unpacked(file: BinaryIO, directory: Path, octets_max: int = OCTETS_MAX) -> I
             try:
                 while file.tell() <= octets_max and (part := packed.read(_READ_OCTETS)):
                     file.write(part)
-            except (EOFError, zlib.error, gzip.BadGzipFile):
+            except EOFError, zlib.error, gzip.BadGzipFile:
                 raise ValueError("the compressed file is damaged or incomplete") from None
             if file.tell() > octets_max:
                 break
@@ -94,9 +95,6 @@ def download(
 
     Raises OSError if the download fails, and ListTooLargeError.
     """
-    # Slow to load, and uploads don't need it.
-    from dns_node.transports.http.client import FetchError, describe_proxy, fetch
-
     conditions = {"If-None-Match": known.etag, "If-Modified-Since": known.last_modified}
     conditions = {name: value for name, value in conditions.items() if value}
     parts, login = urlsplit(url), None

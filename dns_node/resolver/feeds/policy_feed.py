@@ -42,6 +42,7 @@ from dns_node.system.process import init_helper
 from dns_node.system.typed_messages import parse_message, send_message
 from dns_node.system.world import World
 from dns_node.transports.host_lookup import FallbackResolver
+lazy from dns_node.resolver.feeds.zone_feeds import make_zone_feeds
 
 
 class _NodeResolver:
@@ -93,9 +94,6 @@ def _make_feeds(world: World, start: dict[str, Any], fallback: FallbackResolver)
     lists = [each for each in start["zones"] if "url" in each or "service" in each]
     feeds = [make_list_feed(context, each, passwords, fallback) for each in lists]
     if zones := [each for each in start["zones"] if each not in lists]:
-        # Slow to load, and lists don't need it.
-        from dns_node.resolver.feeds.zone_feeds import make_zone_feeds
-
         feeds += make_zone_feeds(context, start, zones)
     return {feed.name: feed for feed in feeds}
 

@@ -12,7 +12,7 @@ import re
 import zlib
 from collections.abc import Callable, Collection
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import msgspec
 
@@ -21,9 +21,7 @@ from dns_node.resolver.policy.rpz_rules import Trigger
 from dns_node.resolver.policy.rpz_table import Table
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import WireName
-
-if TYPE_CHECKING:  # Slow to load, and the feed process does not need it.
-    from dns_node.resolver.policy.rpz_match import PolicyZone
+lazy from dns_node.resolver.policy.rpz_match import PolicyZone
 
 _CRC_RESIDUE = 0x2144DF1C
 """The CRC-32 of any data that ends with its own CRC-32."""
@@ -51,7 +49,7 @@ def read_problem(path: Path) -> FeedProblem | None:
     """Return the problem in the file *path*, or None if that is missing or incomplete."""
     try:
         return msgspec.json.decode(path.read_bytes(), type=FeedProblem)
-    except (OSError, ValueError, msgspec.DecodeError):
+    except OSError, ValueError, msgspec.DecodeError:
         return None
 
 
@@ -74,7 +72,7 @@ def has_rules(directory: Path, zone_name: str) -> bool:
     """Return whether *directory* has a table with at least one rule for a policy zone."""
     try:
         return len(open_table(table_path(directory, parse_name(zone_name)))) > 0
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return False
 
 
@@ -131,7 +129,7 @@ class PolicyTables:
     after a table was replaced, because cached answers may then be wrong."""
 
     def __init__(
-        self, directory: Path, zones: tuple["PolicyZone", ...], on_change: Callable[[], object]
+        self, directory: Path, zones: tuple[PolicyZone, ...], on_change: Callable[[], object]
     ):
         self._on_change = on_change
         self._zones = [(zone, table_path(directory, zone.apex)) for zone in zones]
@@ -158,7 +156,7 @@ class PolicyTables:
             self._on_change()
 
 
-def zone_row(zone: "PolicyZone", hits: dict[str, int]) -> dict[str, Any]:
+def zone_row(zone: PolicyZone, hits: dict[str, int]) -> dict[str, Any]:
     """Return the status of *zone* for the `POLICY` command: its name, serial, rule counts by
     trigger, skipped rules, *hits* by action, and whether it is applied. The serial is None if the
     zone was never loaded."""

@@ -49,5 +49,5 @@ def stored_services(directory: Path, apex: WireName) -> dict[str, Service]:
     """Return the services last downloaded from the source *apex*; none before the first time."""
     try:
         return parse_services(definitions_path(directory, apex).read_bytes())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return {}

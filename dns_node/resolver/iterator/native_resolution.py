@@ -97,7 +97,7 @@ class NativeResolution(Resolution):
         self._close_core(self._core)
         return [*map(Forget, self._sent), *super().stop(now_s)]
 
-    def _run(self, core: "_native.Resolution", now_s: float) -> list[Action]:
+    def _run(self, core: _native.Resolution, now_s: float) -> list[Action]:
         actions: list[Action] | str = core.advance(now_s, self._is_ours)
         if isinstance(actions, str):
             return self._fall_back(core, actions, now_s)
@@ -120,13 +120,13 @@ class NativeResolution(Resolution):
         own = self._main_task.responsible(asked).own
         return own is not None and (name == ROOT or own.apex != ROOT or not own.is_copy)
 
-    def _close_core(self, core: "_native.Resolution") -> None:
+    def _close_core(self, core: _native.Resolution) -> None:
         self._core = None
         self._main_task.upstream = core.take_upstream()
         self.budget.add(core.close(), self._spent_before)
 
     def _fall_back(
-        self, core: "_native.Resolution", reason: str, now_s: float, *events: Event
+        self, core: _native.Resolution, reason: str, now_s: float, *events: Event
     ) -> list[Action]:
         handover = core.handover(reason, now_s)
         self._main_task.upstream = core.take_upstream()

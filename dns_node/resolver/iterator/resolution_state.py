@@ -7,7 +7,6 @@ one of those queries. The resolution logic therefore reads sequentially and neve
 import math
 from collections.abc import Callable, Container, Generator, Iterable, Sequence
 from copy import copy
-from typing import TypeVar
 
 from msgspec.structs import replace
 
@@ -37,8 +36,7 @@ from dns_node.resolver.upstreams.name_servers import NameServer
 from dns_node.wire.names import ROOT
 from dns_node.wire.rrset import WireName
 
-T = TypeVar("T")
-Subtask = Generator[None, Event, T]
+type Subtask[T] = Generator[None, Event, T]
 """A subtask of a resolution that returns a T."""
 
 FindAddresses = Callable[["ResolutionState", Question, int, bool], Subtask[Addresses | None]]
@@ -198,7 +196,7 @@ class ResolutionState:
         self.stale_target: WireName | None = None
         self.heard: dict[Question, LookupResult] = {}
 
-    def fork(self, budget: Budget | None) -> "ResolutionState":
+    def fork(self, budget: Budget | None) -> ResolutionState:
         """Return the state for a concurrent task that works on the same question and is charged to
         *budget*. Both tasks share the received results and the trace."""
         other = ResolutionState(

@@ -73,7 +73,7 @@ class Resolver(ResolverState):
             return Resolution(state, resolve(state))
         return NativeResolution(state, handover)
 
-    def variant(self, settings: ResolverSettings, now_s: float) -> "Resolver":
+    def variant(self, settings: ResolverSettings, now_s: float) -> Resolver:
         """Return a resolver with other *settings* and empty caches, but with the zones and the
         trust anchors of this one."""
         made = Resolver(

@@ -188,7 +188,7 @@ class ResolverState:
             else None
         )
 
-    def _make_core(self, native: Any) -> "_native.Resolver":
+    def _make_core(self, native: Any) -> _native.Resolver:
         settings, is_own, strategy_s = self.settings, self.is_own, self.settings.limits.time_max_s
         if self.fallback is not None:
             strategy_s = min(strategy_s / 2, FALLBACK_S)

@@ -1,7 +1,7 @@
 """Checks whether a domain resolves elsewhere, before a new zone of ours would shadow it."""
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from dns_node.control.worker_requests import CheckExistence
 from dns_node.dns.answer.client import Client
@@ -13,9 +13,7 @@ from dns_node.resolver.question import Outcome, Question
 from dns_node.wire.codes import NOERROR
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import SOA
-
-if TYPE_CHECKING:
-    from dns_node.resolver.pipeline.worker_resolver import Resolving
+lazy from dns_node.resolver.pipeline.worker_resolver import Resolving
 
 _CLIENT = Client("127.0.0.1", 53)
 """The client on whose behalf the check is made; policy may depend on the client."""
@@ -23,7 +21,7 @@ _CLIENT = Client("127.0.0.1", 53)
 
 def check_existence(
     pipeline: Pipeline,
-    resolving: "Resolving",
+    resolving: Resolving,
     request: CheckExistence,
     answer: Callable[[dict[str, Any]], None],
 ) -> None:

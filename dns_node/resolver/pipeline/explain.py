@@ -1,7 +1,7 @@
 """The WHY command: explains step by step how a question is answered."""
 
 from collections.abc import Callable, Iterator, Mapping
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import dns.message
 import dns.rcode
@@ -57,9 +57,7 @@ from dns_node.wire.edns_codes import RRSIGS_MISSING, SIGNATURE_EXPIRED, SIGNATUR
 from dns_node.wire.names import ROOT, name_text, parse_name
 from dns_node.wire.rdata import rdata_text, type_text
 from dns_node.wire.rrtypes import CNAME, SOA
-
-if TYPE_CHECKING:
-    from dns_node.resolver.pipeline.worker_resolver import Resolving
+lazy from dns_node.resolver.pipeline.worker_resolver import Resolving
 
 LINES_MAX: Final = 300
 FIELDS_MAX: Final = 100
@@ -70,7 +68,7 @@ _Failure = tuple[str, list[tuple[int, str]]]
 
 
 def explain(
-    resolving: "Resolving", request: Explain, answer: Callable[[dict[str, Any]], None]
+    resolving: Resolving, request: Explain, answer: Callable[[dict[str, Any]], None]
 ) -> None:
     """Resolve the question of *request* and explain the steps.
 

@@ -133,7 +133,7 @@ class NativePipeline:
         except BaseException as error:  # A panic is not an Exception.
             answering.disable_core(error)
 
-    def _take(self, work: "_native.Work") -> None:
+    def _take(self, work: _native.Work) -> None:
         asks, flights, fallbacks = work
         for query_id, to_send in asks:
             if to_send is None:
@@ -177,8 +177,8 @@ class NativePipeline:
         self,
         key: MessageKey,
         handover: Handover,
-        waiters: "list[_native.Waiter]",
-        tickets: "list[_native.TicketWaiter]",
+        waiters: list[_native.Waiter],
+        tickets: list[_native.TicketWaiter],
     ) -> None:
         if handover.reason == "fault":
             self._answering.report_core_fault()

@@ -6,7 +6,7 @@ the view of the node's address, and filtered by the block lists.
 
 from collections.abc import Callable
 from ipaddress import ip_address
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import dns.message
 from msgspec.structs import replace
@@ -22,13 +22,11 @@ from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import PTR
 from dns_node.wire.transport import TCP
-
-if TYPE_CHECKING:
-    from dns_node.resolver.pipeline.worker_resolver import Resolving
+lazy from dns_node.resolver.pipeline.worker_resolver import Resolving
 
 
 def answer_in_no_view(
-    resolving: "Resolving", request: AnswerQuery, answer: Callable[[dict[str, Any]], None]
+    resolving: Resolving, request: AnswerQuery, answer: Callable[[dict[str, Any]], None]
 ) -> None:
     """Answer `request.query` as for a client in no view, and call *answer* once with the result
     under the key ``reply``. Query and reply are in hexadecimal; the reply is empty if there is
@@ -45,7 +43,7 @@ def answer_in_no_view(
         _reply(resolving, decision, octets, lambda reply: answer({"reply": (reply or b"").hex()}))
 
 
-def is_private_name(resolving: "Resolving", name: WireName) -> bool:
+def is_private_name(resolving: Resolving, name: WireName) -> bool:
     """Return whether resolving *name* would reveal a private zone to other servers."""
     settings, reader = resolving.answering.settings, resolving.answering.reader
     if reader is None:
@@ -59,7 +57,7 @@ def is_private_name(resolving: "Resolving", name: WireName) -> bool:
 
 
 def find_host_name(
-    resolving: "Resolving", request: FindHostName, answer: Callable[[dict[str, Any]], None]
+    resolving: Resolving, request: FindHostName, answer: Callable[[dict[str, Any]], None]
 ) -> None:
     """Look up the PTR record of `request.address` in that client's view. Call *answer* once, with
     the result under the key ``name``: '' if there is no name, and None if the lookup failed."""
@@ -86,7 +84,7 @@ def find_host_name(
     _reply(resolving, _decide(resolving, view_name, octets), octets, send)
 
 
-def _decide(resolving: "Resolving", view_name: str, octets: bytes) -> Decision:
+def _decide(resolving: Resolving, view_name: str, octets: bytes) -> Decision:
     """Decide how to answer the query *octets* in the view *view_name*, without access lists."""
     answering = resolving.answering
     asking, reader = simulate_client_in(answering.settings, view_name), answering.reader
@@ -104,7 +102,7 @@ def _decide(resolving: "Resolving", view_name: str, octets: bytes) -> Decision:
 
 
 def _reply(
-    resolving: "Resolving", decision: Decision, octets: bytes, send: Callable[[bytes | None], None]
+    resolving: Resolving, decision: Decision, octets: bytes, send: Callable[[bytes | None], None]
 ) -> None:
     """Carry out the *decision* about the query *octets*; call *send* with the unfiltered reply."""
     if isinstance(decision, Recurse):

@@ -122,7 +122,7 @@ class Pipeline:
         self._encoder = Stage(self._counters, "encoder")
         self._sender = Stage(self._counters, "sender")
 
-    def for_view(self, view_name: str) -> "Pipeline":
+    def for_view(self, view_name: str) -> Pipeline:
         """Return a pipeline for the view *view_name* that shares this one's limits and message
         cache. The caller must set its `resolver`, `policy` and `scope` before use."""
         made = Pipeline(

@@ -6,7 +6,7 @@ That resolver has the settings, zones and trust anchors of the real one, but its
 import dataclasses
 from collections.abc import Callable
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from msgspec import to_builtins
 from msgspec.structs import replace
@@ -31,16 +31,14 @@ from dns_node.wire.edns_codes import DNSKEY_MISSING, NO_REACHABLE_AUTHORITY, RRS
 from dns_node.wire.names import NAME_OCTETS_MAX, is_subdomain, labels, parse_name, reverse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import PTR, SOA, A
-
-if TYPE_CHECKING:
-    from dns_node.resolver.pipeline.worker_resolver import Resolving
+lazy from dns_node.resolver.pipeline.worker_resolver import Resolving
 
 _ADDRESS_LABELS: Final = {parse_name("in-addr.arpa."): 6, parse_name("ip6.arpa."): 34}
 _NO_PROOF: Final = ExtendedError(NO_REACHABLE_AUTHORITY, "the public DNS did not reply in time")
 
 
 def try_route(
-    resolving: "Resolving", request: TryRoute, answer: Callable[[dict[str, Any]], None]
+    resolving: Resolving, request: TryRoute, answer: Callable[[dict[str, Any]], None]
 ) -> None:
     """Test the route in *request*, and call *answer* once with the `RouteResult`."""
     settings, pipelines = resolving.answering.settings, resolving.start_for_own_lookups()

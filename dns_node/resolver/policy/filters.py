@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable, Sequence
 from enum import IntEnum
 from functools import lru_cache
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import msgspec
 
@@ -16,9 +16,7 @@ from dns_node.wire.names import name_text
 from dns_node.wire.netblock import address_octets
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import CNAME
-
-if TYPE_CHECKING:  # Slow to load, and reading lists does not need it.
-    from dns_node.dns.answer.client import Client
+lazy from dns_node.dns.answer.client import Client
 
 NODATA: Final = Action(ActionKind.NODATA, TTL_S)
 
@@ -40,7 +38,7 @@ class Query(NamedTuple):
     name: WireName
     qtype: int
     is_alias: bool
-    client: "Client | None"
+    client: Client | None
 
 
 class Choice(msgspec.Struct, frozen=True, array_like=True, gc=False):
@@ -135,7 +133,7 @@ def parse_network(text: str) -> Network | None:
         return None
 
 
-def _is_client(text: str, client: "Client | None") -> bool:
+def _is_client(text: str, client: Client | None) -> bool:
     if client is None:
         return False
     if (network := parse_network(text)) is None:

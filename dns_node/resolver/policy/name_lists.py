@@ -147,7 +147,7 @@ class ListRules:
         for text in self.take_names():
             yield plain_names(f"{text}.".replace(" ", "..").encode().split(b"."), _QNAME)
 
-    def _read_lines(self, parser: "_LineParser", run: str, left_out: SkippedRules) -> None:
+    def _read_lines(self, parser: _LineParser, run: str, left_out: SkippedRules) -> None:
         for line in run.splitlines():
             try:
                 rules = parser.read(line)

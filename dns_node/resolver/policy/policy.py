@@ -96,7 +96,7 @@ class PolicyCheck:
 
     __slots__ = ("_policy", "_steps", "_version")
 
-    def __init__(self, steps: Steps, policy: "Policy"):
+    def __init__(self, steps: Steps, policy: Policy):
         self._steps = steps
         self._policy, self._version = policy, policy.version
 

@@ -390,7 +390,7 @@ def rule_text(apex: WireName, key: RuleKey) -> str:
     if trigger is Trigger.NSDNAME:
         return f"{name_text(key[1:])}{_TEXTS[trigger]}.{zone}"
     address = ipaddress.ip_address(key[2:])
-    if address.version == 4:
+    if isinstance(address, ipaddress.IPv4Address):
         words = str(address).split(".")
     else:
         # Python writes the end of an IPv4-mapped address with dots, which a rule can't have.

@@ -204,7 +204,7 @@ class TableWriter:
         )
         self._last_keys = {action_at: keys}
 
-    def _compose_slots(self) -> "array[int]":
+    def _compose_slots(self) -> array[int]:
         """Return the hash table, in little-endian order. Repeated keys get no slot."""
         mask = (1 << max(4, (2 * len(self._hashes)).bit_length())) - 1
         if len(self._slots) != mask + 1:

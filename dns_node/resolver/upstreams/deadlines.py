@@ -3,12 +3,10 @@
 import heapq
 from collections.abc import Callable
 from itertools import count
-from typing import Any, Generic, TypeVar
-
-Item = TypeVar("Item")
+from typing import Any
 
 
-class Deadlines(Generic[Item]):
+class Deadlines[Item]:
     """Calls *expire* with an item and its deadline when the reactor *clock* has reached that time,
     if the item still *is_pending*."""
 

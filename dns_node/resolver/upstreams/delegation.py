@@ -118,7 +118,7 @@ class Delegation:
         data_octets = sum(map(len, names)) + sum(owned.data_octets for owned in rrsets)
         return _ENTRY_OCTETS + ALLOCATION_OCTETS * allocations + data_octets
 
-    def for_domain(self, apex: WireName) -> "Delegation":
+    def for_domain(self, apex: WireName) -> Delegation:
         """Return the delegation of this route for *apex*, one of its domains."""
         made = copy(self)
         made.apex = apex
@@ -177,7 +177,7 @@ class Delegations:
         shared: SharedTable | None = None,
         invalidations: Invalidations | None = None,
         sets: DomainSets = NO_SETS,
-        recursive: "Delegations | None" = None,
+        recursive: Delegations | None = None,
     ) -> None:
         self._sets, self._recursive = sets, recursive
         self._shared = shared
@@ -216,7 +216,7 @@ class Delegations:
         start = parent(name) if question.qtype == DS else name
         return next((suffix for suffix in ancestors(start) if self._route_at(suffix)), ROOT)
 
-    def table_for(self, question: Question) -> "Delegations":
+    def table_for(self, question: Question) -> Delegations:
         """Return the table in which referrals for *question* are looked up and stored."""
         if self._recursive is None:
             return self

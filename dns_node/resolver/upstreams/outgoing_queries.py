@@ -58,7 +58,7 @@ class Ticket(msgspec.Struct, eq=False):
     cancelled."""
 
     ask: Ask
-    flight: "_Flight | None"
+    flight: _Flight | None
     take: Take
 
 

@@ -125,7 +125,7 @@ class UnusableResponse(msgspec.Struct, frozen=True, gc=False):
 
     reason: str
     serves_zone: bool = False
-    last_resort: "ClassifiedResponse | None" = None
+    last_resort: ClassifiedResponse | None = None
 
 
 ClassifiedResponse = (

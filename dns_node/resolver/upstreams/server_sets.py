@@ -174,7 +174,7 @@ class ServerSet:
         return self.finding.cause in UNREACHABLE | {Cause.ERRORS, Cause.REFUSED}
 
     @property
-    def active(self) -> "ServerSet":
+    def active(self) -> ServerSet:
         """The set that gets the questions now: this one, or its reserve."""
         return self.reserve if self.reserve is not None and self.is_replaced else self
 

@@ -17,7 +17,7 @@ gets more connections, and further queries wait in a backlog for the first one t
 
 import contextlib
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from twisted.internet.protocol import ClientFactory, Protocol
 
@@ -30,10 +30,8 @@ from dns_node.resolver.upstreams.tls_client import TlsClient, shared_context
 from dns_node.transports.framing import frame, take_message
 from dns_node.transports.sending import acknowledge_now, write_now
 from dns_node.wire.transport import HTTPS, QUIC, TCP, TLS, UDP, Transport
-
-if TYPE_CHECKING:
-    from dns_node.resolver.upstreams.doq_client import DoqClient
-    from dns_node.transports.doh_client import DohClient, Result
+lazy from dns_node.resolver.upstreams.doq_client import DoqClient
+lazy from dns_node.transports.doh_client import DohClient, Result, make_client
 
 CONNECTIONS_MAX: Final = 256
 """Maximum number of outgoing connections per worker, including those still being opened."""
@@ -175,7 +173,7 @@ class _Connection(Protocol):
 
     transport: Any
 
-    def __init__(self, pool: "_Pool"):
+    def __init__(self, pool: _Pool):
         self.pool, self.streams, self.key = pool, pool.streams, pool.key
         self.waiting: dict[bytes, StreamQuery] = {}
         self.is_open = self.is_over = self.is_silent = False
@@ -449,7 +447,7 @@ class _HttpsConnection(_Connection):
     """A connection for DNS over HTTPS. Queries wait until the handshake has chosen the version of
     HTTP."""
 
-    _http: "DohClient | None" = None
+    _http: DohClient | None = None
 
     def has_capacity(self) -> bool:
         """Return whether the connection accepts another query."""
@@ -458,8 +456,6 @@ class _HttpsConnection(_Connection):
         return not (is_busy or (http and http.is_closed)) and super().has_capacity()
 
     def _on_ready(self) -> None:
-        from dns_node.transports.doh_client import make_client  # Slow to load, and rarely needed.
-
         server, _ = self.key
         assert isinstance(server, UrlServer) and self._tls is not None
         path = self.streams.read_path(server) if find_mark(server.path) else server.path
@@ -495,7 +491,7 @@ class _HttpsConnection(_Connection):
             self._end_requests(self._http.receive(b""))
         super().connectionLost(reason)
 
-    def _end_requests(self, results: "list[Result]") -> None:
+    def _end_requests(self, results: list[Result]) -> None:
         for query, result in results:
             if isinstance(result, str):
                 self._end_request(query, QueryError(Fault.HTTP_ERROR, result))
@@ -510,12 +506,10 @@ class _HttpsConnection(_Connection):
 class _QuicConnection(_Connection):
     """A connection for DNS over QUIC."""
 
-    _quic: "DoqClient"
+    _quic: DoqClient
 
     def connect(self, timeout_s: float) -> None:
         """Begin the handshake. Raises OSError if the server can't be reached."""
-        from dns_node.resolver.upstreams.doq_client import DoqClient  # Slow to load.
-
         reactor, monotonic = self.streams.clock, self.streams.monotonic
         self._quic = DoqClient(
             reactor, monotonic, self.key[0], self._on_ready, self._end_request, self.fail
@@ -550,7 +544,7 @@ class _Factory(ClientFactory):
 class _Pool:
     """The connections to one server over one transport, and the queries that wait for one."""
 
-    def __init__(self, streams: "Streams", key: _Key):
+    def __init__(self, streams: Streams, key: _Key):
         self.streams, self.key = streams, key
         self.connections: list[_Connection] = []
         self.is_serial = False

@@ -58,7 +58,7 @@ class TlsClient:
         self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
         try:
             self._tls = context.wrap_bio(self._incoming, self._outgoing, False, name or None)
-        except (ValueError, ssl.SSLError):
+        except ValueError, ssl.SSLError:
             why = f"no certificate can be valid for {name}"
             raise QueryError(Fault.BAD_CERTIFICATE, why) from None
         self.is_established = False

@@ -351,7 +351,7 @@ class NegativeAnchors:
         self._until_s[name] = until_s
         self._update_core()
 
-    def add_temporary(self, other: "NegativeAnchors", now_s: float) -> None:
+    def add_temporary(self, other: NegativeAnchors, now_s: float) -> None:
         """Add those anchors of *other* that expire. They come from the NTA command, and so are the
         same for all settings."""
         for name, until_s in other.current(now_s):

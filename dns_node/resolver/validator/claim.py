@@ -22,7 +22,6 @@ then.  (Other failures of a zone are cached for a while.)
 """
 
 from collections.abc import Generator
-from typing import TypeVar
 
 import msgspec
 
@@ -55,7 +54,7 @@ class Claim(msgspec.Struct, frozen=True, gc=False):
     is_open: bool = False
     said_s: float | None = None
 
-    def at(self, now_s: float) -> "Claim | None":
+    def at(self, now_s: float) -> Claim | None:
         """Return this response with its TTLs reduced to what remains at *now_s*, or None if one has
         expired."""
         if self.said_s is None or not self.answer + self.authority:
@@ -120,6 +119,5 @@ class SynthesizedAnswer(msgspec.Struct, frozen=True, gc=False):
     target: WireName | None = None
 
 
-T = TypeVar("T")
-Validating = Generator[Wanted, Claim | None, T]
+type Validating[T] = Generator[Wanted, Claim | None, T]
 """A step of a validation that returns a T."""

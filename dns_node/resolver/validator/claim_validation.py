@@ -143,7 +143,7 @@ class ClaimValidation:
         self.wildcards.append((status.zone, wildcard, owned))
         return owned
 
-    def _note_insecure_target(self, target: WireName) -> Generator[Wanted, Claim | None, None]:
+    def _note_insecure_target(self, target: WireName) -> Generator[Wanted, Claim | None]:
         """Check whether a response with an alias also proves that its *target* is below an insecure
         delegation, and cache that. A server that hosts both zones may never send this proof
         again."""

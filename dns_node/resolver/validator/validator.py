@@ -187,9 +187,7 @@ class Validator:
             lines.append(joined(line, trace_line(", for {left:number} s more", left_s)))
         return tuple(lines)
 
-    def refresh_anchors(
-        self, budget: Budget, now_s: float
-    ) -> Generator[Wanted, Claim | None, None]:
+    def refresh_anchors(self, budget: Budget, now_s: float) -> Generator[Wanted, Claim | None]:
         """Refresh the keys of the trust anchors that are due (RFC 5011 section 2.3).
 
         Call this at least every hour; it does nothing when none is due.

@@ -33,7 +33,7 @@ def find_user(client: Place, server: Place) -> int | None:
         with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, _NETLINK_SOCK_DIAG) as kernel:
             kernel.sendto(header + asked, (0, 0))
             reply = kernel.recv(4096, socket.MSG_DONTWAIT)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
     if len(reply) < _USER_AT + 8 or _HEADER.unpack_from(reply)[1] != _BY_FAMILY:
         return None

@@ -83,7 +83,7 @@ class MessageFilter:
             return ""
         try:
             known = parse_stored(ALL[name], stored).findings
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return ""
         is_old = any(each.what == problem.what for each in known.warnings)
         return name if known.problems or is_old else ""
@@ -96,7 +96,7 @@ class MessageFilter:
             if isinstance(value, tuple):
                 return tuple(each for each in value if self._may_see(each, kind, values)) or hidden
             return value if self._may_see(str(value), kind, values) else hidden
-        except (ParseError, KeyError):
+        except ParseError, KeyError:
             return hidden
 
     def _may_see(self, value: str, kind: str, values: Mapping[str, Any]) -> bool:

@@ -5,7 +5,7 @@ import enum
 import functools
 from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import dataclass
-from typing import Any, TypedDict, TypeVar, Unpack, cast
+from typing import Any, TypedDict, Unpack, cast
 
 import msgspec
 
@@ -13,8 +13,6 @@ from dns_node.service.access.rules import Need
 from dns_node.service.actions.endpoint import Call, Endpoint
 from dns_node.service.actions.results import document_of
 from dns_node.service.features import declare
-
-Run = TypeVar("Run", bound=Callable[..., Awaitable[Any]])
 
 
 class Access(enum.Enum):
@@ -84,7 +82,7 @@ class Action:
                 call.require(need)
 
 
-def action(
+def action[Run: Callable[..., Awaitable[Any]]](
     route: str = "",
     reply: Any = None,
     *,

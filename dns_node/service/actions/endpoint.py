@@ -3,7 +3,7 @@
 from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 import msgspec
 
@@ -31,8 +31,6 @@ from dns_node.wire.rrset import WireName
 FIXED_PARTS = 3
 """Number of leading path segments, including the empty first one, that are never variables."""
 
-Query_co = TypeVar("Query_co", covariant=True, default=object)
-Body_co = TypeVar("Body_co", covariant=True, default=object)
 _ABSENT: Any = None
 
 
@@ -61,7 +59,7 @@ class Stream:
     """A streamed reply of *size_octets* in total; None if it continues until the client
     disconnects."""
 
-    parts: AsyncGenerator[bytes, None]
+    parts: AsyncGenerator[bytes]
     content_type: str
     size_octets: int | None = None
 
@@ -79,7 +77,7 @@ class NeedsConfirmationError(Exception):
         self.warning = warning
 
 
-class Call(msgspec.Struct, Generic[Query_co, Body_co], frozen=True):
+class Call[Query = object, Body = object](msgspec.Struct, frozen=True):
     """The context passed to an action: the node's *api*, the authenticated caller (*actor*), and
     the request's path variables, query and body. An action that reads the last two names their
     types, as in ``Call[ChangeOptions, NewZone]``.
@@ -93,8 +91,8 @@ class Call(msgspec.Struct, Generic[Query_co, Body_co], frozen=True):
     api: NodeApi
     actor: Actor
     path: Mapping[str, str] = {}
-    query: Query_co = _ABSENT
-    body: Body_co = _ABSENT
+    query: Query = _ABSENT
+    body: Body = _ABSENT
     operation: bytes | None = None
     headers: Mapping[str, str] = {}
     session: str = ""

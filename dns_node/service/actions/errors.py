@@ -52,9 +52,7 @@ class ActionError(Exception):
         self.retry_after_s = 1 if code is Code.UNAVAILABLE else retry_after_s
 
     @classmethod
-    def of(
-        cls, code: Code, detail: str | Message, hint: str | Hint | Message = ""
-    ) -> "ActionError":
+    def of(cls, code: Code, detail: str | Message, hint: str | Hint | Message = "") -> ActionError:
         """Return an error with *code* and a single problem, made of *detail* and *hint*."""
         return cls(code, Problem("", detail, hint))
 

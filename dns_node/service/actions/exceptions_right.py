@@ -4,7 +4,7 @@ The write path authorizes whole settings. So an action checks the request itself
 it with the right `settings`. The history marks these changes by their interface.
 """
 
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from msgspec import structs
 
@@ -15,9 +15,6 @@ from dns_node.service.actions.messages import ChangeOptions
 from dns_node.service.requests.request import Actor
 from dns_node.store.history import HistoryOutline, HistoryRow
 
-Query = TypeVar("Query", bound=ChangeOptions)
-Body = TypeVar("Body")
-
 _EXCEPTIONS: Final = Need(EXCEPTIONS)
 
 
@@ -26,7 +23,9 @@ def unless_excepted(call: Call[Any, Any], *verbs: str) -> list[Need]:
     return [] if call.may(Need(EXCEPTIONS)) else list(map(Need, verbs))
 
 
-def as_exception(call: Call[Query, Body], need: Need = _EXCEPTIONS) -> Call[Query, Body]:
+def as_exception[Query: ChangeOptions, Body](
+    call: Call[Query, Body], need: Need = _EXCEPTIONS
+) -> Call[Query, Body]:
     """Return *call* with the right to change settings. Its reply is still filtered for the caller.
     Raises ActionError if the caller lacks the right *need*, or wants to force the change."""
     call.require(Need("settings") if call.query.force else need)

@@ -25,7 +25,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from types import NoneType
-from typing import Annotated, Any, Literal, TypeVar, get_args, get_origin
+from typing import Annotated, Any, Literal, get_args, get_origin
 
 from dns_node.service.actions.options import DRY_RUN, bad_line
 from dns_node.service.actions.tokens import Word
@@ -33,8 +33,6 @@ from dns_node.service.actions.verb import Invocation, Verb
 from dns_node.service.features import declare
 from dns_node.service.node import NodeApi
 from dns_node.store.rows import StoreSnapshot
-
-Handler = TypeVar("Handler", bound=Callable[..., Invocation])
 
 
 @dataclass(frozen=True, slots=True)
@@ -116,7 +114,7 @@ class Argument:
 class Group:
     """An optional part of a pattern."""
 
-    elements: "Pattern"
+    elements: Pattern
 
     def __str__(self) -> str:
         return f"[{' '.join(map(str, self.elements))}]"
@@ -211,7 +209,7 @@ class Form:
                 yield Keyword(spellings, flag.name if flag and flag.annotation is bool else "")
 
 
-def form(
+def form[Handler: Callable[..., Invocation]](
     verb: Verb,
     pattern: str,
     summary: str = "",

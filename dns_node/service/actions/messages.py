@@ -413,7 +413,7 @@ class MessageItem(Struct):
     path: str | UnsetType = UNSET
 
     @classmethod
-    def of(cls, message: Message) -> "MessageItem":
+    def of(cls, message: Message) -> MessageItem:
         """Return the API form of *message*."""
         return cls(message.code, message.severity, page_text(message), message.change)
 

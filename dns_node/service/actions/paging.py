@@ -2,7 +2,6 @@
 
 import re
 from collections.abc import Callable
-from typing import TypeVar
 
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.node_row import owner_key
@@ -10,14 +9,13 @@ from dns_node.service.actions.errors import ActionError
 from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rrset import WireName
 
-T = TypeVar("T")
 _PLACE = re.compile(r"(-?[0-9]{1,19})@(.+)")
 
 Place = tuple[int, bytes]
 """A page cursor in a list that is sorted by a number and then by name."""
 
 
-def read_parameter(name: str, read: Callable[[str], T], text: str | None) -> T | None:
+def read_parameter[T](name: str, read: Callable[[str], T], text: str | None) -> T | None:
     """Parse *text*, the value of the query parameter *name*, with *read*; return None if *text* is
     None. Raises ActionError if *read* rejects the text with ParseError."""
     try:

@@ -1,7 +1,7 @@
 """Retries changes while there is no leader, for clients that do not retry by themselves."""
 
 from collections.abc import Awaitable, Callable
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from msgspec import structs
 from twisted.internet.task import deferLater
@@ -12,10 +12,10 @@ from dns_node.service.requests.request import Options
 TIMEOUT_S: Final = 10.0
 PAUSE_S: Final = 0.25
 
-_Result = TypeVar("_Result", bound=Answer | None)
 
-
-async def retrying(attempt: Callable[[], Awaitable[_Result]], reactor: Any) -> _Result:
+async def retrying[Result: Answer | None](
+    attempt: Callable[[], Awaitable[Result]], reactor: Any
+) -> Result:
     """Call *attempt* and return its result. While the result is an unknown outcome or a temporary
     refusal, call it again, for up to `TIMEOUT_S`."""
     end_s = reactor.seconds() + TIMEOUT_S

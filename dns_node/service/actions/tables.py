@@ -10,9 +10,7 @@ class Row(str):
     heads: tuple[str, ...]
     cells: tuple[str, ...]
 
-    def __new__(
-        cls, heads: tuple[str, ...], cells: tuple[str, ...], widths: Sequence[int]
-    ) -> "Row":
+    def __new__(cls, heads: tuple[str, ...], cells: tuple[str, ...], widths: Sequence[int]) -> Row:
         padded = (cell.ljust(width) for cell, width in zip(cells, widths, strict=True))
         row = super().__new__(cls, "  ".join(padded).rstrip())
         row.heads, row.cells = heads, cells

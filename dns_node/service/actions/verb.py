@@ -4,7 +4,7 @@ the forms of a verb."""
 import enum
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
@@ -18,9 +18,6 @@ ALL_INTERFACES: Final = ("console", "ctl", "http")
 INTERACTIVE: Final = ("console", "ctl")
 """The interfaces that keep a session from one line to the next."""
 
-Query = TypeVar("Query")
-Body = TypeVar("Body")
-Result = TypeVar("Result")
 
 Rendered = Iterable[str] | VerbReply | Awaitable[VerbReply]
 """The lines for the result of a call; a `VerbReply` also sets the exit status."""
@@ -53,14 +50,14 @@ class Invocation(msgspec.Struct, frozen=True):
     render: Render | None = None
     explain: Explain | None = None
     is_text_only: bool = False
-    for_json: "Invocation | None" = None
+    for_json: Invocation | None = None
     warnings: tuple[str, ...] = ()
     may_ask: bool = False
     until: str = ""
 
     if TYPE_CHECKING:
 
-        def __init__(
+        def __init__[Query, Body, Result](
             self,
             action: Callable[[Call[Query, Body]], Awaitable[Result]]
             | Callable[[Any, Call[Query, Body]], Awaitable[Result]]
@@ -72,7 +69,7 @@ class Invocation(msgspec.Struct, frozen=True):
             render: Callable[[Result, Call[Query, Body]], Rendered] | None = None,
             explain: Explain | None = None,
             is_text_only: bool = False,
-            for_json: "Invocation | None" = None,
+            for_json: Invocation | None = None,
             warnings: tuple[str, ...] = (),
             may_ask: bool = False,
             until: str = "",

@@ -25,7 +25,7 @@ class Pending:
     """An encoded submission that waits for its decision."""
 
     octets: bytes
-    decided: "Deferred[Decision]" = field(default_factory=Deferred)
+    decided: Deferred[Decision] = field(default_factory=Deferred)
     may_have_effect: bool = False
     """Whether a leader may have received it in a call whose reply was lost."""
 
@@ -41,7 +41,7 @@ class Batches:
         self._ready: dict[str, list[Pending]] = {}
         """The submissions of each actor. Actors share no call, so that each gets a fair share."""
 
-    def submit(self, submission: Submission) -> "Deferred[Decision]":
+    def submit(self, submission: Submission) -> Deferred[Decision]:
         """Return the leader's decision on *submission*, once this node has applied it. Fails with
         NotServedError if no leader serves the request."""
         pending, is_first = Pending(messages.encode(submission)), not self._ready

@@ -11,7 +11,7 @@ from collections.abc import Awaitable, Callable, Collection, Mapping
 from contextlib import AbstractContextManager, suppress
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Any, Final, Protocol, TypeVar
+from typing import Any, Final, Protocol
 
 import msgspec
 from twisted.internet.defer import Deferred, ensureDeferred
@@ -62,8 +62,6 @@ STARTS_MAX: Final = 3
 """Maximum number of signing runs. A run restarts if the whole zone is replaced meanwhile."""
 SIGNER: Final = Actor("signer")
 
-T = TypeVar("T")
-
 
 class SignedStore(Protocol):
     """The methods of `ReplicatedStore` that `LargeSigning` needs."""
@@ -82,7 +80,7 @@ class SignedStore(Protocol):
         """Return the path of the open LMDB environment."""
         ...
 
-    async def plan(self, name: str, work: Callable[[LmdbReader], T]) -> T:
+    async def plan[T](self, name: str, work: Callable[[LmdbReader], T]) -> T:
         """Run *work* on a snapshot in another thread and return its result."""
         ...
 

@@ -2,7 +2,7 @@
 
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from twisted.internet.defer import DeferredLock, DeferredSemaphore
 
@@ -13,8 +13,6 @@ WAITING_MAX: Final = 20
 """Maximum number of queued jobs per actor."""
 THREADS_MAX: Final = 4
 """Number of actors served concurrently, so that one actor's long job does not block the others."""
-
-T = TypeVar("T")
 
 
 class FairSemaphore:
@@ -55,7 +53,7 @@ class LargeWork:
         self._reactor = reactor
         self._locks = FairSemaphore(THREADS_MAX)
 
-    async def run(self, actor: str, work: Callable[[], T]) -> T:
+    async def run[T](self, actor: str, work: Callable[[], T]) -> T:
         """Run *work* in a thread and return its result or raise its exception. Raises StoreError if
         *actor* has too many jobs queued."""
         async with self._locks.take(actor):

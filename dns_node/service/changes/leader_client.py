@@ -43,7 +43,7 @@ class LeaderClient:
         from a store that is behind, so its timeouts don't stretch while data is arriving."""
         try:
             await ensureDeferred(self.catch_up()).addTimeout(2 * self._timeout_s(), self._reactor)
-        except (StoreError, DeferredTimeoutError):
+        except StoreError, DeferredTimeoutError:
             return False
         return True
 

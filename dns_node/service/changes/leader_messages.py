@@ -66,7 +66,7 @@ class Submission(msgspec.Struct, frozen=True, array_like=True):
     @classmethod
     def of(
         cls, operation_id: bytes, actor: Actor, request: Edits | Update, options: Options
-    ) -> "Submission":
+    ) -> Submission:
         """Build the message that forwards *request* to the leader; `Edits.large` must be empty."""
         rules = None if actor.rules is None else tuple([rule.text for rule in actor.rules])
         if actor.grantors:
@@ -123,7 +123,7 @@ class Denied(msgspec.Struct, frozen=True, array_like=True, tag="denied"):
     refusal: _Refusal
 
     @classmethod
-    def of(cls, refused: Refused, revision: int | None = None) -> "Denied":
+    def of(cls, refused: Refused, revision: int | None = None) -> Denied:
         """Convert *refused* to the reply that the leader sends to the requesting node."""
         code, at = refused.code.name, revision or msgspec.UNSET
         return cls(_Refusal(code, refused.problems, refused.ways, refused.rcode, at))

@@ -26,7 +26,7 @@ class _Lock:
     is_shared: bool
     lease_end_s: float
     end_s: float
-    granted: "Deferred[bool]" = field(default_factory=Deferred)
+    granted: Deferred[bool] = field(default_factory=Deferred)
 
 
 class LockTable:

@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable, Collection
 from contextlib import AsyncExitStack, suppress
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Final, Protocol, TypeVar
+from typing import Final, Protocol
 
 from msgspec import structs
 
@@ -56,7 +56,6 @@ _TOO_MANY_CONFLICTS: Final = Refused.because(
     "TOO BUSY: the change kept conflicting with other changes. It was not made; try again.",
 )
 
-_Result = TypeVar("_Result")
 _Prepared = Command | Answer | Edits
 
 
@@ -102,7 +101,7 @@ class Store(Protocol):
         cluster keys."""
         ...
 
-    async def plan(self, name: str, work: Callable[[LmdbReader], _Result]) -> _Result:
+    async def plan[Result](self, name: str, work: Callable[[LmdbReader], Result]) -> Result:
         """Run *work* on a snapshot in another thread and return its result."""
         ...
 

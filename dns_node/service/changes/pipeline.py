@@ -21,12 +21,12 @@ class Turn:
     """The place of one change in *pipeline*, behind the change that has the turn *earlier*. The
     change gets *operation_id*, if there is one."""
 
-    def __init__(self, pipeline: "Pipeline", earlier: "Turn | None", operation_id: bytes | None):
+    def __init__(self, pipeline: Pipeline, earlier: Turn | None, operation_id: bytes | None):
         self._pipeline, self.operation_id = pipeline, operation_id
         self._ended: Deferred[None] = Deferred()
         self._earlier_ended = earlier._ended if earlier else None
 
-    def submit(self, submission: Submission) -> "Deferred[Decision]":
+    def submit(self, submission: Submission) -> Deferred[Decision]:
         """Like `Batches.submit`, but the leader decides the earlier changes first."""
         pending = Pending(encode(submission))
         self._pipeline.put(self, pending)

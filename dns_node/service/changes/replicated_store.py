@@ -8,7 +8,7 @@ Arguments and results are structured values; only the interfaces format them as 
 from collections.abc import Awaitable, Callable, Collection, Mapping
 from contextlib import AbstractContextManager, suppress
 from dataclasses import replace
-from typing import Any, Final, Protocol, TypeVar
+from typing import Any, Final, Protocol
 
 from msgspec import structs
 from twisted.internet.task import deferLater
@@ -77,8 +77,6 @@ _NOT_MIGRATED: Final = (
 )
 
 IDS_AT_ONCE: Final = 64
-
-Planned = TypeVar("Planned")
 
 
 class FindKnown(Protocol):
@@ -449,7 +447,7 @@ class ReplicatedStore:
             new_operation_id(self._replica.progress.own_applied, octets) if self._has_begun else b""
         )
 
-    async def plan(self, name: str, work: Callable[[LmdbReader], Planned]) -> Planned:
+    async def plan[Planned](self, name: str, work: Callable[[LmdbReader], Planned]) -> Planned:
         """Run the slow function *work* on a snapshot in another thread and return its result.
         *name* identifies the actor, for fair queuing."""
 

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from operator import itemgetter
 from pathlib import Path
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 from msgspec import structs
 
@@ -60,8 +60,6 @@ _BASE_EDITS: Final = frozenset({Add, Remove, Replace})
 _log = logging.getLogger("dns_node.changes")
 
 _serial_of: Final = itemgetter(1)
-
-_Result = TypeVar("_Result")
 
 
 class _RoutedDomains(NamedTuple):
@@ -189,8 +187,8 @@ class Reports:
 
         return structs.replace(answer, extent=await self._in_thread(measure))
 
-    async def _in_thread(self, work: Callable[[LmdbReader], _Result]) -> _Result:
-        def run() -> _Result:
+    async def _in_thread[Result](self, work: Callable[[LmdbReader], Result]) -> Result:
+        def run() -> Result:
             with self._machine().writer.lend(self._world, SharedReader) as snapshot:
                 return work(snapshot)
 

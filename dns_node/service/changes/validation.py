@@ -26,7 +26,7 @@ from dns_node.diagnostics.messages import Hint
 from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.changes.derivation import DERIVED_LOCK, DerivedEdits, Inputs
-from dns_node.service.features import Feature, Function, declarations, declare
+from dns_node.service.features import Feature, declarations, declare
 from dns_node.service.reports.answer import Refused
 from dns_node.service.reports.consequences import Consequence, NewMistake
 from dns_node.service.requests.host import Host
@@ -163,7 +163,7 @@ class _Filter:
     subjects: frozenset[type | int]
 
 
-def only_for(*subjects: type | int) -> Callable[[Function], Function]:
+def only_for[Function: Callable[..., Any]](*subjects: type | int) -> Callable[[Function], Function]:
     """Declare that a rewrite or a guard is skipped unless the change has one of the *subjects*: an
     operation or a precondition of that class, or an edit of that record type outside views."""
     return declare(_Filter(frozenset(subjects)))

@@ -1,7 +1,6 @@
 """Result types of a change request: applied, definitely not applied, or outcome unknown."""
 
 from dataclasses import dataclass, field
-from typing import TypeAlias
 
 import msgspec
 
@@ -61,7 +60,7 @@ class Done(msgspec.Struct, frozen=True):
     has_changed_answers: bool | None = None
     replaced: Replaced | None = None
 
-    def with_notes(self, *notes: Message) -> "Done":
+    def with_notes(self, *notes: Message) -> Done:
         """Return this answer with further *notes*."""
         return msgspec.structs.replace(self, notes=(*self.notes, *notes))
 
@@ -95,7 +94,7 @@ class Refused:
     """The revision at which the leader refused the change, if it has said so."""
 
     @classmethod
-    def because(cls, code: Code, *reasons: str | Message) -> "Refused":
+    def because(cls, code: Code, *reasons: str | Message) -> Refused:
         """Return the refusal for *reasons*, each a sentence."""
         return cls(code, tuple(Problem("", reason) for reason in reasons))
 
@@ -128,7 +127,7 @@ class JoinToken:
 TOKEN_ALREADY_SHOWN = "This was done before, and its token is shown only once"
 """The refusal for a retried request that has already created its token."""
 
-Answer: TypeAlias = Done | Refused | Unknown
+Answer = Done | Refused | Unknown
 
 
 def answer_to(

@@ -73,7 +73,7 @@ class Extent:
         most = max(self.records_removed + self.hidden, come) + self.pools
         return most > FIRST_MAX and not self.is_complete
 
-    def __add__(self, other: "Extent") -> "Extent":
+    def __add__(self, other: Extent) -> Extent:
         """Return the extent of both changes together."""
         first = [*self.first, *other.first]
         return Extent(

@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable, Iterable, Iterator
 from contextlib import contextmanager
 from functools import lru_cache, partial
 from hashlib import blake2b
-from typing import Any, Final, TypeVar, cast
+from typing import Any, Final, cast
 
 import msgspec
 
@@ -18,9 +18,6 @@ from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 
 _DIGEST_OCTETS: Final = 16
-
-_Result = TypeVar("_Result")
-_Snapshot = TypeVar("_Snapshot", bound=LmdbSnapshot)
 
 
 class OutdatedError(Exception):
@@ -111,10 +108,10 @@ class ReadSet:
         """The operation id of a change that ended in `OutdatedError`. The next change takes it
         over, so that a delayed duplicate of the first submission can't be applied as well."""
 
-    def watch(self, snapshot: _Snapshot) -> _Snapshot:
+    def watch[Snapshot: LmdbSnapshot](self, snapshot: Snapshot) -> Snapshot:
         """Return a stand-in for *snapshot* that records reads, or *snapshot* itself once the set is
         closed. The stand-in raises OutdatedError for a read that can't be recorded."""
-        return cast(_Snapshot, _Recorder(snapshot, self)) if self.is_open else snapshot
+        return cast(Snapshot, _Recorder(snapshot, self)) if self.is_open else snapshot
 
     def close(self) -> None:
         """Stop recording, because the leader has decided the request's change."""
@@ -151,9 +148,9 @@ class ReadSet:
             self.reads = before
 
 
-async def run_optimistically(
-    run: Callable[[ReadSet], Awaitable[_Result]], catch_up: Callable[[], Awaitable[None]]
-) -> _Result:
+async def run_optimistically[Result](
+    run: Callable[[ReadSet], Awaitable[Result]], catch_up: Callable[[], Awaitable[None]]
+) -> Result:
     """Call *run* without catching up first, and return its result.
 
     *run* must read through the set that it gets, and make its changes as an actor with that set. If

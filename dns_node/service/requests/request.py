@@ -58,7 +58,7 @@ class Actor:
     account: str | None = None
     proof: str = ""
     grantors: tuple[str, ...] = ()
-    reader: "Actor | None" = None
+    reader: Actor | None = None
     read_set: ReadSet | None = field(default=None, compare=False)
     has_console: bool = field(default=False, compare=False)
     granted_by: Need | None = None
@@ -71,7 +71,7 @@ class Actor:
         """The actor's `read_set`, if its reads have yet to be verified."""
         return self.read_set if self.read_set is not None and self.read_set.is_open else None
 
-    def with_reads(self, read_set: ReadSet) -> "Actor":
+    def with_reads(self, read_set: ReadSet) -> Actor:
         """Return this actor with *read_set*. This is much faster than `dataclasses.replace`."""
         identity = self.interface, self.name, self.rules, self.address, self.account, self.proof
         return Actor(
@@ -132,7 +132,7 @@ class Actor:
         return self.rules is None and self.name.startswith("node ")
 
     @classmethod
-    def of_node(cls, interface: str, node: str) -> "Actor":
+    def of_node(cls, interface: str, node: str) -> Actor:
         """Return the actor for changes that *node* makes by itself."""
         return cls(interface, f"node {node}")
 

@@ -27,17 +27,17 @@ class Resource(msgspec.Struct, frozen=True, array_like=True):
     name: bytes
 
     @classmethod
-    def zone(cls, apex: WireName) -> "Resource":
+    def zone(cls, apex: WireName) -> Resource:
         """Return the lock identifier for the zone at *apex*."""
         return cls("zone", apex)
 
     @classmethod
-    def setting(cls, name: str) -> "Resource":
+    def setting(cls, name: str) -> Resource:
         """Return the lock identifier for the setting *name*."""
         return cls("setting", name.encode())
 
     @classmethod
-    def account(cls, name: str) -> "Resource":
+    def account(cls, name: str) -> Resource:
         """Return the lock identifier for the account *name*."""
         return cls("account", name.encode(errors="replace"))
 

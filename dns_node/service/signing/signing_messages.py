@@ -5,7 +5,7 @@ Each message is MessagePack, prefixed with its size (u32).
 
 import subprocess
 from collections.abc import Iterator
-from typing import IO, Final, TypeVar
+from typing import IO, Final
 
 import msgspec
 
@@ -19,8 +19,6 @@ from dns_node.wire.rrset import WireName
 _MODULE: Final = "dns_node.service.signing.signing_process"
 SLICE_OCTETS_MAX: Final = 128 * 1024
 _encoder = msgspec.msgpack.Encoder()
-
-Message = TypeVar("Message")
 
 
 class SigningRequest(msgspec.Struct, array_like=True):
@@ -73,7 +71,7 @@ def write_message(file: IO[bytes], message: msgspec.Struct) -> None:
     file.flush()
 
 
-def read_message(file: IO[bytes], kind: type[Message]) -> Message | None:
+def read_message[Message](file: IO[bytes], kind: type[Message]) -> Message | None:
     """Return the next message, or None at end of file."""
     size = file.read(4)
     octets = file.read(int.from_bytes(size, "big")) if len(size) == 4 else b""
@@ -124,7 +122,7 @@ class SigningProcess:
         except OSError:
             raise self._ended() from None
 
-    def take(self, kind: type[Message]) -> Message | None:
+    def take[Message](self, kind: type[Message]) -> Message | None:
         """Return the next message from the process, or None once it has finished. Raises StoreError
         if the process failed."""
         message = read_message(self._output, kind)

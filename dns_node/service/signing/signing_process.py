@@ -14,7 +14,6 @@ import sys
 from collections import deque
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
-from itertools import batched
 from pathlib import Path
 from typing import IO, Final
 
@@ -132,9 +131,9 @@ class ZoneReader:
     def chain(self, entries: list[bytes]) -> Iterator[Part]:
         """Yield the NSEC3 chain *entries* in parts, each entry with its existing row, if any."""
         snapshot, order = self._snapshot, self._order
-        for batch in batched(entries, PART_NAMES):
+        for at in range(0, len(entries), PART_NAMES):
             rows = []
-            for entry in batch:
+            for entry in entries[at : at + PART_NAMES]:
                 owner = denial_owner(entry, order.apex)
                 is_changed = owner in self._changed
                 known = self._changed[owner] if is_changed else snapshot.node(order.zone_id, owner)

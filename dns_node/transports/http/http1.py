@@ -6,7 +6,7 @@ Requests are answered one at a time.
 import re
 from functools import lru_cache
 from http.client import responses
-from typing import Final, Generic
+from typing import Final
 from urllib.parse import urlsplit
 
 import h11
@@ -18,7 +18,7 @@ from dns_node.transports.http.messages import (
     Begin,
     Field,
     HttpResponse,
-    R,
+    Incoming,
     Refusal,
     format_date,
     join_fields,
@@ -39,7 +39,7 @@ which would allow request smuggling."""
 _HOST: Final = re.compile(rb"(?:\[[^\]\s/@]+\]|[\w.~%!$&'()*+,;=-]*)(?::\d*)?")
 
 
-class Http1(Generic[R]):
+class Http1[R: Incoming]:
     """The server's side of one connection, with the methods of `http2.Http2`.
 
     Each request has its own `h11.Connection`.  Pipelined requests wait in a buffer here, where

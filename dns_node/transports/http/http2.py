@@ -7,7 +7,7 @@ as long. A connection buffers at most `BODIES_OCTETS_MAX` of incomplete request 
 
 from collections.abc import Callable
 from functools import lru_cache
-from typing import Final, Generic
+from typing import Final
 
 from dns_node.system.world import Clock
 from dns_node.transports.http.header_decoder import (
@@ -23,7 +23,7 @@ from dns_node.transports.http.messages import (
     Begin,
     Field,
     HttpResponse,
-    R,
+    Incoming,
     Refusal,
     awaits_continue,
     format_date,
@@ -87,7 +87,7 @@ class _ConnectionError(ValueError):
         self.code = code
 
 
-class Http2(Generic[R]):
+class Http2[R: Incoming]:
     """The server side of one HTTP/2 connection.
 
     The caller passes received data to `receive`, gets requests from `take_requests`, answers them

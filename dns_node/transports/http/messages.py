@@ -3,7 +3,7 @@
 from collections.abc import Callable, Sequence
 from email.utils import formatdate
 from functools import lru_cache
-from typing import Final, Protocol, TypeVar
+from typing import Final, Protocol
 
 import msgspec
 
@@ -49,9 +49,7 @@ class Incoming(Protocol):
         Refusal to reject the request."""
 
 
-R = TypeVar("R", bound=Incoming)
-
-Begin = Callable[[int, bytes, bytes, dict[bytes, bytes], int | None], R]
+type Begin[R: Incoming] = Callable[[int, bytes, bytes, dict[bytes, bytes], int | None], R]
 """Factory for requests, called with the stream ID, method, target, fields and body size (None if
 unknown). The fields are as returned by `join_fields`, with lower-case names. It raises Refusal to
 reject the request."""

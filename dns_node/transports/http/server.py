@@ -6,16 +6,16 @@ from typing import Final
 from dns_node.system.world import Clock
 from dns_node.transports.http.http1 import Http1
 from dns_node.transports.http.http2 import BLOCKED_OCTETS_MAX, PREFACE, Http2
-from dns_node.transports.http.messages import Begin, R
+from dns_node.transports.http.messages import Begin, Incoming
 
 _HTTP2_PREFIX: Final = PREFACE[:3]
 """The start of the HTTP/2 preface; no HTTP/1.1 method in use begins with these octets."""
 
-Server = Http1[R] | Http2[R]
+type Server[R: Incoming] = Http1[R] | Http2[R]
 """The server's side of a connection, whichever version it has."""
 
 
-def begin_server(
+def begin_server[R: Incoming](
     first_octets: bytes,
     begin: Begin[R],
     lose: Callable[[int], object] | None = None,

@@ -42,7 +42,7 @@ class Rcodes(NamedTuple):
     nxdomain: int
     failed: int = 0
 
-    def matches(self, expected: "Rcodes", slow_count: int = 0) -> bool:
+    def matches(self, expected: Rcodes, slow_count: int = 0) -> bool:
         """Return whether these are the *expected* results, except for very few failures.
 
         *slow_count* more queries may fail: resolvers drop replies that a dead server has delayed.
@@ -78,7 +78,7 @@ def draw_questions(sites: list[list[str]], count: int, zipf: float, seed: int) -
         for site in rng.choices(sites, weights, k=count)
     ]
     rrtypes = rng.choices(list(_TYPE_WEIGHTS), list(_TYPE_WEIGHTS.values()), k=count)
-    return list(map(Question, names, rrtypes))
+    return list(map(Question, names, rrtypes, strict=False))
 
 
 def build_block_list(sites: list[list[str]], size: int) -> list[str]:

@@ -96,7 +96,7 @@ def main(parser: argparse.ArgumentParser, arguments: list[str]) -> None:
                 _answers(short, names)  # Both caches get the same contents.
                 answers = _answers(long, names)
                 expected = expected or answers
-                equal = sum(map(str.__eq__, answers, expected))
+                equal = sum(map(str.__eq__, answers, expected, strict=False))
                 name = f"dns-node, workers: {workers}" if workers else "dnsmasq"
                 rows.append([name, f"{load_s:.1f}", *_compare(short, long, domains), str(equal)])
     print(machine.describe())

@@ -60,7 +60,7 @@ class Customers:
             zone = self.name(number)
             yield zone, self.directory / f"{number // FOLDER_ZONES:04d}/{zone}.zone"
 
-    def write(self) -> "Customers":
+    def write(self) -> Customers:
         """Write the zone files, and return this object."""
         for number, (zone, path) in enumerate(self.files()):
             if number % FOLDER_ZONES == 0:

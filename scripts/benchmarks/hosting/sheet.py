@@ -106,7 +106,7 @@ def _probe(supervisor: int, port: int, is_over: threading.Event) -> list[tuple[f
                 connection.request("GET", "/health/live")
                 connection.getresponse().read()
                 waits.append((time.monotonic() - began_s, _main_thread_s(node) - before_s))
-    except (OSError, HTTPException, StopIteration):
+    except OSError, HTTPException, StopIteration:
         waits.append((float("inf"), 0.0))
     return waits
 

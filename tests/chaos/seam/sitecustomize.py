@@ -81,7 +81,7 @@ def passed(step: str) -> None:
         if _seen[token] < int(count):
             return
         _rename(armed, f"{folder}/hit")  # once only, whoever comes first
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return
     if action == "power":
         disk = os.open(os.environ["CHAOS_DISK"], os.O_RDONLY)

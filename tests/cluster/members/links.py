@@ -110,7 +110,7 @@ def free_locations(count: int) -> list[str]:
 def coroutine(method: Any) -> Any:
     """Turn a coroutine method into a test method."""
 
-    def run(self: Any, *arguments: Any) -> "Deferred[None]":
+    def run(self: Any, *arguments: Any) -> Deferred[None]:
         return Deferred.fromCoroutine(method(self, *arguments))
 
     run.__name__ = method.__name__

@@ -134,7 +134,7 @@ def test_every_command_is_answered_and_none_stops_apply(asked):
         for command in asked:
             try:
                 octets = compose_entry((command,))
-            except (OverflowError, msgspec.MsgspecError):
+            except OverflowError, msgspec.MsgspecError:
                 continue
             assert parse_entry(octets) == (command,)
             outcome = real.apply(command)

@@ -111,7 +111,7 @@ class Hierarchy:
         query = dns.message.make_query(apex, "SOA")
         try:
             reply = self.ask(host, query, timeout_s=0.3)
-        except (OSError, dns.exception.DNSException):
+        except OSError, dns.exception.DNSException:
             return False
         return bool(reply.answer)
 
@@ -191,7 +191,7 @@ class Hierarchy:
                 self._odd.kill()
                 self._odd.wait(5)
 
-    def __enter__(self) -> "Hierarchy":
+    def __enter__(self) -> Hierarchy:
         return self
 
     def __exit__(self, *_: object) -> None:

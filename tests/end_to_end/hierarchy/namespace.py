@@ -7,9 +7,6 @@ import socket
 import subprocess
 import threading
 from collections.abc import Callable
-from typing import TypeVar
-
-Made = TypeVar("Made")
 
 _CLONE_NEWNET = 0x40000000
 _libc = ctypes.CDLL(None, use_errno=True)
@@ -61,7 +58,7 @@ class Namespace:
         with contextlib.suppress(subprocess.CalledProcessError):
             self.run("ip", "-batch", "-", given=_addition(address))
 
-    def inside(self, make: Callable[[], Made]) -> Made:
+    def inside[Made](self, make: Callable[[], Made]) -> Made:
         """Return what *make* returns in a thread that is in it; a socket stays there."""
         made: list[Made] = []
         errors: list[BaseException] = []
@@ -98,7 +95,7 @@ class Namespace:
             self._holder.kill()
             self._holder.wait(5)
 
-    def __enter__(self) -> "Namespace":
+    def __enter__(self) -> Namespace:
         return self
 
     def __exit__(self, *_: object) -> None:

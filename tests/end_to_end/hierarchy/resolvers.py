@@ -82,7 +82,7 @@ remote-control:
             self._process.kill()
             self._process.wait(5)
 
-    def __enter__(self) -> "Unbound":
+    def __enter__(self) -> Unbound:
         return self
 
     def __exit__(self, *_: object) -> None:

@@ -25,7 +25,7 @@ class Machine:
             [*words, "bash", "--norc"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
         )  # fmt: skip
 
-    def __enter__(self) -> "Machine":
+    def __enter__(self) -> Machine:
         status, output = self.run(BEGIN)
         if status:
             self.__exit__(None, None, None)

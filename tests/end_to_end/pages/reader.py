@@ -33,7 +33,7 @@ class Reader:
         """What the machine has printed in place of the words that the page cuts short."""
         self._machine = Machine()
 
-    def __enter__(self) -> "Reader":
+    def __enter__(self) -> Reader:
         self._machine.__enter__()
         return self
 

@@ -27,7 +27,7 @@ async def ask(resolver: Resolver, question: Question, source: str) -> Result:
         reply = dns.message.from_wire(await _ask_over_udp(query.to_wire(), port, source))
         if reply.flags & dns.flags.TC:
             reply = await dns.asyncquery.tcp(query, "127.0.0.1", sum(TIMEOUTS_S), port, source)
-    except (OSError, EOFError, dns.exception.Timeout):
+    except OSError, EOFError, dns.exception.Timeout:
         return NO_REPLY
     except dns.exception.DNSException as error:
         return Result("malformed", remark=repr(error))

@@ -9,7 +9,6 @@ from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
-from typing import TypeVar
 
 import dns.name
 from dns.rdatatype import SOA
@@ -22,8 +21,6 @@ from tests.end_to_end.peers.network import Network, add_routes
 from tests.end_to_end.peers.questions import NO_REPLY, Client, Question, Result
 from tests.end_to_end.peers.resolvers import RESOLVERS, Resolver, running, running_validators
 from tests.end_to_end.peers.sites import TOP_LEVEL_DOMAINS, Site, Step
-
-Outcome = TypeVar("Outcome")
 
 START_MAX_S = 90
 CHANGE_MAX_S = 20
@@ -47,7 +44,7 @@ def run(seed: int, kinds: Iterable[str], workers: int) -> list[Visit]:
     return run_in_namespace(internet, partial(_visit_sites, internet, workers))
 
 
-def run_in_namespace(
+def run_in_namespace[Outcome](
     internet: Internet, work: Callable[[Namespace, Path, threading.Event], Awaitable[Outcome]]
 ) -> Outcome:
     """Return the outcome of *work*, which runs in a new namespace with the routes of *internet*.

@@ -39,7 +39,7 @@ class Exchange:
     it, because replies share their RRsets.
     """
 
-    server: "Server"
+    server: Server
     resolver: str
     query: dns.message.Message
     reply: dns.message.Message

@@ -58,7 +58,7 @@ def find_scenarios() -> list[Scenario]:
     names = [each.name for each in pkgutil.iter_modules(scenarios.__path__)]
     modules = [f"{scenarios.__name__}.{name}" for name in names]
     pytest.register_assert_rewrite(*modules)
-    found = list(map(Scenario, names, map(import_module, modules)))
+    found = list(map(Scenario, names, map(import_module, modules), strict=False))
     for each in found:
         assert "after" in each.stages, f"the scenario {each.name} has no function `check`"
         assert each.size in (1, 3), f"OWN_CLUSTER of the scenario {each.name} must be 1 or 3"

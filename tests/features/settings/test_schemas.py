@@ -29,9 +29,9 @@ def test_thousands_of_allowed_names_fit(tmp_path, count):
 def test_a_value_needs_the_schema_of_the_newest_key_that_it_states():
     @dataclass
     class Section:
-        old: bool = setting(boolean(), "", False)
-        new: bool = setting(boolean(), "", False, since=6)
+        old: bool = setting(boolean(), False)
+        new: bool = setting(boolean(), False, since=6)
 
-    sections = ClusterSetting("sections", list_of(section_shape(Section)), "", [])
+    sections = ClusterSetting("sections", list_of(section_shape(Section)), str, [])
     assert value_schema(sections, '[{"old": true}]') == 1
     assert value_schema(sections, '[{"old": true}, {"new": false}]') == 6

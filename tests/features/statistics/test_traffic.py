@@ -38,7 +38,7 @@ class Node:
         self.asked.append(message)
         return {0: self.reply}
 
-    def live(self, seconds: float, queries: int = 0, **reply) -> "Node":
+    def live(self, seconds: float, queries: int = 0, **reply) -> Node:
         self.now_s += seconds
         self.steady_s += seconds
         self.counters["queries_udp"] += queries

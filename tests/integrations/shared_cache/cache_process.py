@@ -61,7 +61,7 @@ class CacheProcess:
             message = pipe.receive(self._pair.near)
             self.problem = self.problem if message is None else message["problem"]
 
-    def __enter__(self) -> "CacheProcess":
+    def __enter__(self) -> CacheProcess:
         return self
 
     def __exit__(

@@ -103,7 +103,7 @@ class RedisClusterServers:
         states = (one.client.execute_command("CLUSTER INFO") for one in self.servers)
         return all(state["cluster_state"] == "ok" for state in states)
 
-    def moving_slots(self, number: int) -> "subprocess.Popen[bytes]":
+    def moving_slots(self, number: int) -> subprocess.Popen[bytes]:
         """Return the process that moves slots with their keys from the first server to the
         second."""
         first, second = (one.client.execute_command("CLUSTER MYID") for one in self.servers[:2])

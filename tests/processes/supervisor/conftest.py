@@ -41,7 +41,7 @@ class Supervised:
         self.folder, self._python = folder, python
         self.popen: subprocess.Popen[str] | None = None
 
-    def start(self, **options: Any) -> "Supervised":
+    def start(self, **options: Any) -> Supervised:
         """Start it; *options* are those of SupervisedNode."""
         options = {"addresses": [["127.0.0.1", 0]], "workers": 2, **options}
         (self.folder / "options.json").write_text(json.dumps(options))

@@ -50,7 +50,7 @@ class TlsUpstream(Upstream):
                 self.alpn.append(secure.selected_alpn_protocol())
                 self.connections += 1
                 super()._talk(secure, peer)
-        except (OSError, ssl.SSLError):
+        except OSError, ssl.SSLError:
             return
 
 

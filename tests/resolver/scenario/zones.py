@@ -47,7 +47,7 @@ class Zone:
     statement: Statement
     nodes: dict[dns.name.Name, Node] = field(default_factory=dict)
     signatures: dict[tuple[dns.name.Name, int], dns.rrset.RRset] = field(default_factory=dict)
-    denial: "Denial" = field(default_factory=lambda: Denial())
+    denial: Denial = field(default_factory=lambda: Denial())
 
     def soa(self) -> dns.rrset.RRset:
         """Return the SOA with the TTL of an absence (RFC 2308 section 3)."""

@@ -195,7 +195,7 @@ def _request(
 def _read_reply(url: str, status: int, octets: bytes) -> dict[str, Any]:
     try:
         found = json.loads(octets)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         found = None
     if not isinstance(found, dict):
         what = "no JSON object" if status == 200 else f"status {status}"

@@ -6,6 +6,10 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any, Final
 
+lazy from joserfc import jwk, jws, jwt
+lazy from joserfc.errors import ClaimError, JoseError
+lazy from joserfc.jwt import JWTClaimsRegistry
+
 from dns_node.features.accounts.openid.errors import ProviderError, SetupError
 
 CLOCK_DIFFERENCE_S_MAX: Final = 60
@@ -31,9 +35,6 @@ def check_signature(token: str, key_set: Mapping[str, Any]) -> dict[str, Any]:
     Every signing key is tried, since `kid` is optional and need not be unique. Keys that can't be
     read are ignored (RFC 7517 section 5).
     """
-    from joserfc import jwk, jws, jwt
-    from joserfc.errors import JoseError
-
     header = _read_header(token)
     keys = _signing_keys(key_set)
     if not keys:
@@ -98,9 +99,6 @@ def check_claims(
 ) -> None:
     """Raise ProviderError unless the ID token's *claims* are valid for this login (OpenID Connect
     Core section 3.1.3.7)."""
-    from joserfc.errors import ClaimError, JoseError
-    from joserfc.jwt import JWTClaimsRegistry
-
     bare = issuer.rstrip("/")
     spellings = (
         issuer,

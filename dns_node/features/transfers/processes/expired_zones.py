@@ -38,7 +38,7 @@ class ExpiredZones:
             stamp = status.st_mtime_ns, status.st_ino
             if stamp != self._stamp:
                 self._apexes, self._stamp = _parse(self._path.read_text()), stamp
-        except (OSError, ValueError):
+        except OSError, ValueError:
             self._apexes, self._stamp = frozenset(), None
         return self._apexes
 

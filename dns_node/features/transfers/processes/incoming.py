@@ -223,7 +223,7 @@ class Fetcher:
             soa = Record(wanted.apex, SOA, IN, known.soa.ttl_s, known.soa.rdatas[0])
             try:
                 return self._take(wanted, known, primary, ask(soa), None, is_forced=False)
-            except (BadTransfer, TransferError):
+            except BadTransfer, TransferError:
                 pass  # Fall back to AXFR: the server may lack IXFR or the history.
         try:
             return self._take(wanted, known, primary, ask(None), replacement, is_forced=is_forced)
@@ -245,7 +245,7 @@ class Fetcher:
             )
             try:
                 found[wanted.apex] = self._take(wanted, None, primary, parts, None, is_forced=False)
-            except (TransferError, BadTransfer, InputError):
+            except TransferError, BadTransfer, InputError:
                 found[wanted.apex] = None
                 self.answering.discard(primary)
             if self._world.clock.monotonic() >= end_s:

@@ -109,7 +109,7 @@ class _SharedStream(Protocol):
         self._number = 0
         self.is_lost = False
 
-    def ask(self, asked: RelayedRequest, take: Take, finish: Finish) -> "_NumberedReply":
+    def ask(self, asked: RelayedRequest, take: Take, finish: Finish) -> _NumberedReply:
         """Send a request, and return a handle with which it can be cancelled."""
         self._number = number = self._number % 0xFFFFFFFF + 1
         self._asked[number] = take, finish, self._reactor.seconds() + REPLY_S_MAX

@@ -74,7 +74,7 @@ class NameServerAddresses:
                 self._threads, socket.getaddrinfo, name_text(name), None, 0, socket.SOCK_DGRAM
             )
             found = tuple(sorted({str(row[4][0]) for row in rows}))
-        except (OSError, UnicodeError):
+        except OSError, UnicodeError:
             pass
         del self._sought[name]
         if found:

@@ -179,7 +179,7 @@ class Exchange:
                     await writer.drain()
             writer.write(END)
             await writer.drain()
-        except (ConnectionError, TimeoutError):
+        except ConnectionError, TimeoutError:
             pass  # The client or the worker has disconnected.
         except Exception:
             _log.exception("internal error")
@@ -212,7 +212,7 @@ class Exchange:
             _log.exception("internal error")
         send(message)
 
-    def _answer(self, request: RelayedRequest) -> contextlib.aclosing[AsyncGenerator[bytes, None]]:
+    def _answer(self, request: RelayedRequest) -> contextlib.aclosing[AsyncGenerator[bytes]]:
         return contextlib.aclosing(self._responder.answer(request))
 
     # ---- the node

@@ -48,7 +48,7 @@ _TURNS: Final = (Reason.NOTIFIED, Reason.MISSING) * 2 + (Reason.NOTIFIED, Reason
 @dataclass(slots=True, eq=False)
 class _Queue:
     primaries: Primaries
-    lines: tuple[deque["_Place"], ...] = field(default_factory=lambda: (deque(), deque(), deque()))
+    lines: tuple[deque[_Place], ...] = field(default_factory=lambda: (deque(), deque(), deque()))
     waiting: int = 0
     running: int = 0
     extra: WireName | None = None

@@ -115,7 +115,7 @@ class Responder:
         self._notices, self._expired, self._views = notices, expired, views
         self._negotiator = negotiator
 
-    async def answer(self, request: RelayedRequest) -> AsyncGenerator[bytes, None]:
+    async def answer(self, request: RelayedRequest) -> AsyncGenerator[bytes]:
         """Yield the reply messages for *request*.  A malformed request gets a header-only error
         reply."""
         now_s = int(self._clock.time())
@@ -238,7 +238,7 @@ class Responder:
                 return MAY_UPDATE * may_update | MAY_TRANSFER * may_transfer
         return 0
 
-    async def _route(self, asked: Asked) -> AsyncGenerator[bytes, None]:
+    async def _route(self, asked: Asked) -> AsyncGenerator[bytes]:
         request, message = asked.request, asked.message
         is_transfer, view_name = message.opcode == QUERY, asked.view_name
         if message.opcode == NOTIFY:

@@ -8,6 +8,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Final
+lazy import sqlite3
 
 from dns_node.features.transfers.processes.handover import DIRECTORY
 from dns_node.store.private_files import FILE_MODE, make_directory
@@ -82,8 +83,6 @@ class ZoneTable:
 
     @contextmanager
     def _transaction(self) -> Iterator[Any]:
-        import sqlite3  # Most nodes have no secondary zones, and save its memory.
-
         if self._connection is not None and self._read_inodes() != self._inodes:
             self.close()
             self.was_replaced = True

@@ -75,7 +75,7 @@ def _database_text(path: str, octets: bytes) -> bytes:
             file.write(octets)
             file.flush()
             rows = read_rows(f"/proc/self/fd/{file.fileno()}")
-    except (OSError, ValueError):
+    except OSError, ValueError:
         what = "it is damaged, or from a machine with another architecture."
         hint = "Replace it with a .nzf file from named-nzd2nzf."
         raise InputError([Problem(path, what, hint)]) from None

@@ -74,14 +74,14 @@ class MatchLists:
         *key* ('' for none) and is in just these *places* (None if unknown)."""
         return self._evaluate(elements, _Case(key, places, estimate), 0)
 
-    def for_other_hosts(self) -> "MatchLists":
+    def for_other_hosts(self) -> MatchLists:
         """Return a copy that reports nothing, and in which an unknown ``localhost`` is loopback.
         The old server has all data, so it gains nothing in whichever view it is."""
         loopback = tuple(Statement((each,), (), "") for each in LOOPBACK.networks())
         acls = {**self.acls, "localhost": loopback} if self.interfaces is None else self.acls
         return MatchLists(acls, self.interfaces, report_into([]))
 
-    def for_neighbours(self) -> "MatchLists":
+    def for_neighbours(self) -> MatchLists:
         """Return a copy that reports nothing, for clients that are known to be in ``localnets``."""
         return MatchLists(self.acls, _ANY, report_into([]))
 

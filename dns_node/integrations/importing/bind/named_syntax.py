@@ -31,7 +31,7 @@ class Statement:
     """One statement: its unquoted *words*, its nested *blocks*, and its location (*where*)."""
 
     words: tuple[str, ...]
-    blocks: tuple[tuple["Statement", ...], ...]
+    blocks: tuple[tuple[Statement, ...], ...]
     where: str
 
     @property
@@ -50,7 +50,7 @@ class Statement:
         return self.value.lower() in NO
 
     @property
-    def items(self) -> tuple["Statement", ...]:
+    def items(self) -> tuple[Statement, ...]:
         """The statements inside this statement's last block."""
         return self.blocks[-1] if self.blocks else ()
 

@@ -57,7 +57,7 @@ class NamedView:
     is_public: bool = False
     refused: Addresses = NOBODY
     """For the catch-all view, the addresses among its *clients* that get no view in BIND."""
-    doubts: tuple["NamedView", ...] = ()
+    doubts: tuple[NamedView, ...] = ()
     """For the catch-all view, the earlier views to which some of its clients may belong."""
 
     @cached_property

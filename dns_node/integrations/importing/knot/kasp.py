@@ -55,7 +55,7 @@ class KaspDatabase:
 def _read_keys(path: str) -> dict[WireName, dict[str, bytes]]:
     try:
         rows = read_rows(path, "keys_db")
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return {}
     zones: dict[WireName, dict[str, bytes]] = {}
     for key, value in rows:

@@ -20,7 +20,7 @@ class Addresses:
     bounds: tuple[int, ...] = ()
 
     @classmethod
-    def of(cls, *networks: str) -> "Addresses":
+    def of(cls, *networks: str) -> Addresses:
         """Return the set of the addresses in *networks*. Raises ValueError if a network is
         malformed."""
         bounds: list[int] = []
@@ -34,16 +34,16 @@ class Addresses:
     def __bool__(self) -> bool:
         return bool(self.bounds)
 
-    def __or__(self, other: "Addresses") -> "Addresses":
+    def __or__(self, other: Addresses) -> Addresses:
         return self._combine(other, lambda here, there: here or there)
 
-    def __and__(self, other: "Addresses") -> "Addresses":
+    def __and__(self, other: Addresses) -> Addresses:
         return self._combine(other, lambda here, there: here and there)
 
-    def __sub__(self, other: "Addresses") -> "Addresses":
+    def __sub__(self, other: Addresses) -> Addresses:
         return self._combine(other, lambda here, there: here and not there)
 
-    def __le__(self, other: "Addresses") -> bool:
+    def __le__(self, other: Addresses) -> bool:
         return not self - other
 
     @property
@@ -67,7 +67,7 @@ class Addresses:
             for network in summarize_address_range(kind(start - first), kind(end - 1 - first))
         ]
 
-    def networks_after(self, taken: "Addresses") -> list[str]:
+    def networks_after(self, taken: Addresses) -> list[str]:
         """Return a short list of networks that covers this set, for a first-match list whose
         earlier entries cover *taken*. The result may overlap *taken* if that shortens it."""
         wide = [each for each in (self | taken).networks() if self._meets(*_range_of(each))]
@@ -80,7 +80,7 @@ class Addresses:
     def _ranges(self) -> Iterator[tuple[int, int]]:
         return zip(self.bounds[::2], self.bounds[1::2], strict=True)
 
-    def _combine(self, other: "Addresses", is_in: Callable[[bool, bool], bool]) -> "Addresses":
+    def _combine(self, other: Addresses, is_in: Callable[[bool, bool], bool]) -> Addresses:
         bounds: list[int] = []
         for at in sorted({*self.bounds, *other.bounds}):
             here, there = (bisect_right(each.bounds, at) % 2 == 1 for each in (self, other))

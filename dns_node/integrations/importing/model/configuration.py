@@ -101,7 +101,7 @@ class ConfiguredZone:
     grants: tuple[Grant, ...] = ()
     notified: tuple[OtherServer, ...] = ()
     text: str = ""
-    versions: tuple["Version", ...] = ()
+    versions: tuple[Version, ...] = ()
     is_private: bool = False
     tailoring: DynamicAnswers = DynamicAnswers()
     key_store: KeyStore | None = None

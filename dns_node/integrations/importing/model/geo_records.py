@@ -45,12 +45,12 @@ class DynamicAnswers:
     def __bool__(self) -> bool:
         return bool(self.records or self.pools)
 
-    def __add__(self, other: "DynamicAnswers") -> "DynamicAnswers":
+    def __add__(self, other: DynamicAnswers) -> DynamicAnswers:
         return DynamicAnswers(
             self.records + other.records, self.pools + other.pools, self.modules + other.modules
         )
 
-    def within(self, apex: WireName) -> "DynamicAnswers":
+    def within(self, apex: WireName) -> DynamicAnswers:
         """Return only the records and pools at or below *apex*."""
         records = tuple(each for each in self.records if is_subdomain(each.owner, apex))
         pools = tuple(each for each in self.pools if is_subdomain(each[0], apex))

@@ -34,7 +34,7 @@ def list_interfaces() -> list[str] | None:
                     said = dict(_parts(body[_ADDRESS.size :], _ATTRIBUTE))
                     address = ip_address(said.get(_IFA_LOCAL) or said[_IFA_ADDRESS])
                     found.append(f"{address}/{body[1]}")
-    except (OSError, ValueError, KeyError):
+    except OSError, ValueError, KeyError:
         return None
 
 

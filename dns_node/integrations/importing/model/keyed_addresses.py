@@ -27,7 +27,7 @@ def read_networks(text: str) -> tuple[str, ...]:
             networks = [network] if network.netmask == ip_address(mask) else []
         else:
             networks = [ip_network(text, strict=False)]
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         return ()
     return tuple(str(one.network_address if one.num_addresses == 1 else one) for one in networks)
 

@@ -39,7 +39,7 @@ class Block:
         """Return the location of *key*, or that of the block if it is unknown."""
         return self.places.get(key, self.where)
 
-    def extend(self, other: "Block", keys: Iterable[str]) -> None:
+    def extend(self, other: Block, keys: Iterable[str]) -> None:
         """Append the lines that *other* has for *keys*."""
         for key in keys:
             self.lines[key] = self.lines.get(key, []) + other.lines[key]

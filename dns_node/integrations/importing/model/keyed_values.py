@@ -31,7 +31,7 @@ def convert_settings(
         place, convert = row
         try:
             found = convert(value)
-        except (AttributeError, TypeError, ValueError):
+        except AttributeError, TypeError, ValueError:
             left.append(Problem(where, f"{path}: its value can't be read."))
             continue
         if found is not None:

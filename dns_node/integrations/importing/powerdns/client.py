@@ -1,7 +1,7 @@
 """A client for the HTTP API of PowerDNS, and the types of its replies."""
 
 from dataclasses import dataclass, field
-from typing import Final, TypeVar
+from typing import Final
 from urllib.parse import urlsplit
 
 import msgspec
@@ -14,8 +14,6 @@ from dns_node.transports.http.client import FetchError, fetch
 
 ANSWER_S: Final = 60.0
 SIZE_OCTETS_MAX: Final = 1 << 30
-
-Reply = TypeVar("Reply")
 
 
 class Setting(Struct, frozen=True):
@@ -147,7 +145,7 @@ class PowerDns:
             raise StatusError(reply.status, Problem(self.url, what))
         return reply.body
 
-    def read(self, path: str, shape: type[Reply], missing: Reply | None = None) -> Reply:
+    def read[Reply](self, path: str, shape: type[Reply], missing: Reply | None = None) -> Reply:
         """Return the JSON at *path* as a value of type *shape*. If *missing* is given, it is the
         result for the status 404. Raises InputError for other failures and unexpected JSON."""
         try:

@@ -87,7 +87,7 @@ def read_lua_records(contents: ZoneContents, warn: Callable[[Problem], None]) ->
     def include(name: str) -> str:
         try:
             return shared[parse_name(f"{name}.{name_text(contents.origin)}")]
-        except (KeyError, ParseError):
+        except KeyError, ParseError:
             raise UnsupportedLuaError(f"there is no LUA record {name[:63]} to include") from None
 
     records: list[GeoRecords] = []

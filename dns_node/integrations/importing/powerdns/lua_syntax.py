@@ -29,7 +29,7 @@ class Call:
     """An unevaluated function call in a Lua script."""
 
     function: str
-    arguments: tuple["Value", ...]
+    arguments: tuple[Value, ...]
 
 
 Value = str | float | bool | Call | list["Value"] | dict[str, "Value"]

@@ -43,7 +43,7 @@ def read_gravity(found: OtherResolver, tables: Tables) -> None:
     """Add the filters, groups and devices in *tables* to *found*. Raises InputError."""
     try:
         _Gravity(found, tables).read()
-    except (ValueError, TypeError, KeyError):
+    except ValueError, TypeError, KeyError:
         raise InputError([Problem("", "Pi-hole's lists, groups or clients are damaged.")]) from None
 
 

@@ -244,7 +244,7 @@ class OtherResolver:
         shown, since it may be a secret."""
         try:
             yield
-        except (ValueError, TypeError, LookupError, AttributeError, OverflowError):
+        except ValueError, TypeError, LookupError, AttributeError, OverflowError:
             what = f"{name} is not imported: its value can't be read."
             self.leave(where, what, gap=gap, is_loss=True)
 

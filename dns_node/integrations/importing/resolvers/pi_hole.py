@@ -124,7 +124,7 @@ def _read_json_tables(files: Mapping[str, bytes]) -> Tables:
     def rows(name: str) -> list[dict[str, Any]]:
         try:
             return [dict(row) for row in json.loads(files.get(f"{name}.json", b"[]"))]
-        except (ValueError, TypeError, RecursionError):
+        except ValueError, TypeError, RecursionError:
             raise InputError([Problem(f"{name}.json", "the file is damaged.")]) from None
 
     tables = {name: rows(name) for name in TABLES if f"{name}.json" in files}

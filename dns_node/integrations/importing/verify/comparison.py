@@ -53,7 +53,7 @@ class GivenAnswer(msgspec.Struct, frozen=True):
     rcode: int
     records: frozenset[tuple[int, int, bytes]]
 
-    def text_without(self, other: "GivenAnswer") -> str:
+    def text_without(self, other: GivenAnswer) -> str:
         """Describe this answer for a difference report: its error rcode, or the records that
         *other* lacks."""
         if self.rcode != NOERROR:

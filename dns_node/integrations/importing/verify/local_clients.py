@@ -138,6 +138,6 @@ class LocalAddresses:
                 with socket.socket(family, socket.SOCK_DGRAM) as probe:
                     probe.bind((source, 0))
                     probe.connect(socket_address(server.host, server.port))  # Sends nothing.
-        except (OSError, TypeError):
+        except OSError, TypeError:
             return False
         return True
