@@ -6,24 +6,19 @@ string below it.  Paths in a filled section are absolute.
 ``docs/reference/configuration.md`` is generated from this file.
 """
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from dataclasses import dataclass, field
 from typing import Any
 
 from dns_node.config.acme_section import AcmeSection
-from dns_node.config.alarms_section import AlarmsSection
 from dns_node.config.backends_section import BackendsSection
-from dns_node.config.backups_section import BackupsSection
-from dns_node.config.cluster_section import Cluster
 from dns_node.config.device_rules import DeviceRules, find_unmatched_rules
 from dns_node.config.devices_section import DeviceSection, device_list
 from dns_node.config.directadmin_section import DirectAdminSection
 from dns_node.config.encrypted_dns_section import EncryptedDns
 from dns_node.config.http_section import Http
-from dns_node.config.kerberos_section import KerberosSection
 from dns_node.config.limits_section import ResourceLimits
 from dns_node.config.local_names import LocalNameSection, local_name_list
-from dns_node.config.members_section import MembersSection
 from dns_node.config.new_zone_names import mailbox, name_server
 from dns_node.config.nodes import NodeEntry, NodeSettings, ZoneFile, zone_file
 from dns_node.config.openid_section import OpenIdSection
@@ -37,12 +32,17 @@ from dns_node.config.typed_values import (
     Shape,
     boolean,
     by_name,
+    client_network,
+    duration,
     file_path,
     for_node,
     list_of,
+    network,
     optional,
+    plain_name,
     setting,
     text,
+    web_address,
     whole,
 )
 from dns_node.config.unserved_clients import (
@@ -50,15 +50,108 @@ from dns_node.config.unserved_clients import (
     find_unmatched_devices,
     find_unserved_clients,
 )
+from dns_node.config.upstream import domain_name
 from dns_node.config.view_checks import view_list
 from dns_node.config.views_section import Group, ViewSection, is_resolving
 from dns_node.config.worker_settings import Access, Identity, Logging
-from dns_node.config.zone_checks_section import ZoneChecksSection
 from dns_node.diagnostics.errors import Problem
 from dns_node.wire.transport import ENCRYPTED
 
 SECOND_MAX = 2**31 - 1
 """The largest TTL (RFC 2181 section 8)."""
+
+
+@dataclass(frozen=True, slots=True)
+class ZoneChecksSection:
+    """`zone_checks`: checks of delegations, name servers and records."""
+
+    daily: bool = setting(boolean(), False)
+    """The leader checks every zone once a day, and raises alarms for mistakes."""
+    ignored_zones: tuple[str, ...] = setting(
+        list_of(plain_name(domain_name(), "It includes all zones below it.")), []
+    )
+    """The daily check leaves out these zones and all zones below them."""
+    allowed_networks: tuple[str, ...] = setting(list_of(network()), [])
+    """Checks may query name servers in these internal networks. Otherwise they query only public
+    addresses."""
+
+
+@dataclass(frozen=True, slots=True)
+class MembersSection:
+    """`members`: preferred leaders, sites, and the expiry of absent edge nodes."""
+
+    preferred_leaders: tuple[str, ...] = setting(list_of(text("the id of a voter")), [])
+    """The voters that should lead. Another one leads only while none of them can."""
+    sites: dict[str, tuple[str, ...]] = setting(by_name(list_of(text("the id of a node"))), {})
+    """The names of your sites, each with the ids of its nodes. `STATUS` then tells you if the loss
+    of a site would stop changes."""
+    edge_absence_s_max: int = setting(whole(10, 31_536_000, "seconds"), 86_400)
+    """The cluster removes an edge with a generated id after this absence. The edge can return while
+    its join token is valid."""
+
+    def find_unknown_nodes(self, nodes: Collection[str]) -> Iterator[Problem]:
+        """Yield a problem if `preferred_leaders` or `sites` lists node ids and none of them is
+        among the cluster's *nodes*. One known id is enough, because nodes come and go."""
+        at_sites = tuple(each for ids in self.sites.values() for each in ids)
+        for key, ids in (("preferred_leaders", self.preferred_leaders), ("sites", at_sites)):
+            if ids and not any(each in nodes for each in ids):
+                hint = f"Write the ids of nodes, such as {', '.join(sorted(nodes)[:5])}."
+                yield Problem(f"members.{key}", f"the cluster has no node {ids[0]}.", hint)
+
+
+# The `kerberos` section: dynamic updates that are signed with GSS-TSIG (RFC 3645).
+@dataclass(frozen=True, slots=True)
+class KerberosSection:
+    """`kerberos`: dynamic updates with Kerberos."""
+
+    keytab: str | None = setting(optional(file_path("a file", is_per_node=True)), None)
+    """The keytab of the service `DNS/NAME@REALM`. It is read again when it changes. Without a
+    keytab, updates with Kerberos are refused."""
+
+    def keytab_of(self, node_id: str) -> str:
+        """Return the path of the keytab of the node *node_id*, or '' if there is none."""
+        return for_node(self.keytab or "", node_id)
+
+
+@dataclass(frozen=True, slots=True)
+class Cluster:
+    """`cluster`: the connections between nodes."""
+
+    command_timeout_s: int = setting(whole(1, 300, "seconds"), 5, needs_restart=True)
+    """How long a change may take before the answer is `UNKNOWN`, and how long a read waits for the
+    leader."""
+    log_size_max_mib: int = setting(whole(1, 1_048_576, "MiB"), 256, needs_restart=True)
+    """How much of the Raft log is kept for a member that is offline. A member that has missed more
+    gets a snapshot."""
+    log_age_max_h: int = setting(whole(1, 8760, "hours"), 24, needs_restart=True)
+    """How long the Raft log is kept for a member that is offline."""
+    snapshot_rate_mib_s: int = setting(whole(0, 65_536, "MiB per second"), 64)
+    """How fast a node sends snapshots to other members, after compression; 0 means no limit."""
+
+
+@dataclass(frozen=True, slots=True)
+class BackupsSection:
+    """`backups`: regular backups."""
+
+    every: str | None = setting(optional(duration()), None)
+    """How often each voter backs itself up, such as `6h` or `1d`. By default, backups are made only
+    on request."""
+    keep: int = setting(whole(1, 1000), 7)
+    """How many scheduled backups a node keeps. It never deletes those that you make."""
+    directory: str | None = setting(optional(file_path("a directory", is_per_node=True)), None)
+    """The directory for the backups. The default is `backups` in the node's data directory."""
+
+
+@dataclass(frozen=True, slots=True)
+class AlarmsSection:
+    """`alarms`: where nodes send their alarms."""
+
+    webhook: str | None = setting(optional(web_address(may_have_login=True)), None)
+    """Each node posts to this URL when an alarm begins or ends. Slack, Discord, ntfy, Gotify and
+    Alertmanager get their own formats. Keys in the URL are stored encrypted."""
+    ignored_networks: tuple[str, ...] = setting(list_of(client_network()), [])
+    """The web page, STATUS and the log don't warn about refused clients in these connected private
+    networks."""
 
 
 @dataclass(frozen=True, slots=True)

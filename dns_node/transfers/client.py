@@ -5,6 +5,9 @@ All functions block, within `TransferLimits`: call them in a thread or a process
 else.
 """
 
+import base64
+import hashlib
+import socket
 import ssl
 import threading
 from collections.abc import Iterator
@@ -17,11 +20,14 @@ from typing import Final
 
 import dns.rcode
 from msgspec.structs import replace
+lazy from cryptography import x509
+lazy from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
+from dns_node.config.secondary_section import PIN
 from dns_node.diagnostics.errors import WireError
 from dns_node.system.world import World
-from dns_node.transfers.certificate import start_tls
 from dns_node.transfers.parts import BadTransfer, Part, read_parts
+from dns_node.transports.client_tls import client_context
 from dns_node.transports.dns_client import ClosedError, DeadlineError, Stream
 from dns_node.transports.source_addresses import Sources, bind_address
 from dns_node.wire import tsig
@@ -35,6 +41,39 @@ from dns_node.wire.tsig import PEER_ERRORS, TsigKey
 
 UNSIGNED_MESSAGES_MAX: Final = 99
 """Maximum number of consecutive unsigned messages in a TSIG transfer (RFC 8945 section 5.3.1)."""
+ALPN: Final = "dot"
+
+
+def start_tls(connection: socket.socket, certificate: str) -> ssl.SSLSocket:
+    """Perform the TLS handshake on *connection* and return the wrapped socket.
+
+    *certificate* is either a name for which the server's certificate must be valid, or a public key
+    pin, which accepts any certificate with that key.  Raises OSError, or ValueError if the pin does
+    not match.
+    """
+    is_name = not certificate.startswith(PIN)
+    context = client_context([ALPN], is_authenticated=is_name)
+    context.minimum_version = ssl.TLSVersion.TLSv1_3
+    if is_name:
+        return context.wrap_socket(connection, server_hostname=certificate)
+    # Send no SNI: only a host name is allowed there (RFC 6066 section 3), and GnuTLS aborts the
+    # handshake on anything else.
+    wrapped = context.wrap_socket(connection)
+    try:
+        if PIN + pin_of(wrapped.getpeercert(binary_form=True) or b"") != certificate:
+            raise ValueError("the public key of its certificate does not match the configured pin")
+    except OSError, ValueError:
+        wrapped.close()
+        raise
+    return wrapped
+
+
+def pin_of(certificate: bytes) -> str:
+    """Return the Base64 SHA-256 pin of the public key in the DER *certificate*.  Raises ValueError
+    if the certificate is invalid."""
+    key = x509.load_der_x509_certificate(certificate).public_key()
+    octets = key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
+    return base64.b64encode(hashlib.sha256(octets).digest()).decode()
 
 
 class TransferError(Exception):

@@ -15,8 +15,7 @@ from prometheus_client.parser import text_string_to_metric_families
 from dns_node.cluster.replication.status import MemberProgress, ReplicaStatus
 from dns_node.diagnostics.metric_families import PREFIX
 from dns_node.dns.zone.pool import PoolMember
-from dns_node.features.monitoring.host_readings import HostReadings
-from dns_node.features.monitoring.metrics_page import CLASSIC, compose_metrics
+from dns_node.features.monitoring.metrics_page import CLASSIC, HostReadings, compose_metrics
 from dns_node.features.pools.metrics import pool_families
 from dns_node.features.pools.state import PoolStates
 from dns_node.features.pools.votes import Verdict, key_of

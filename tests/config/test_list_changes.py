@@ -19,7 +19,7 @@ from dns_node.config.live_changes import find_changes, with_changes
 from dns_node.config.shared_settings import find_setting
 from dns_node.config.stored_json import GrowingListDecoder, compose_value
 from dns_node.diagnostics.errors import InputError
-from dns_node.features.settings.cache_writer import CacheWriter
+from dns_node.features.settings.in_force import CacheWriter
 from tests.file_damage import damaged
 from tests.worlds import WORLD
 

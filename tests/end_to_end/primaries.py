@@ -14,8 +14,8 @@ from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption,
 from cryptography.x509.oid import NameOID
 
 from dns_node.config.secondary_section import PIN
-from dns_node.integrations.backends.served_serials import ask_serials
-from dns_node.transfers.certificate import pin_of
+from dns_node.integrations.backends.zone_file_server import ask_serials
+from dns_node.transfers.client import pin_of
 from tests.end_to_end.ports import free_ports
 from tests.integrations.backends.servers import Server
 from tests.worlds import WORLD

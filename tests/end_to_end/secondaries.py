@@ -8,7 +8,7 @@ import dns.query
 import dns.rdatatype
 import dns.zone
 
-from dns_node.integrations.backends.served_serials import ask_serials
+from dns_node.integrations.backends.zone_file_server import ask_serials
 from tests.end_to_end.ports import free_ports
 from tests.integrations.backends.servers import Server
 from tests.worlds import WORLD

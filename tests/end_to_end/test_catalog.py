@@ -7,7 +7,7 @@ import dns.message
 import dns.tsig
 import pytest
 
-from dns_node.integrations.backends.served_serials import ask_serials
+from dns_node.integrations.backends.zone_file_server import ask_serials
 from tests.end_to_end.conftest import ClusterOf
 from tests.end_to_end.dns_client import exchange, rcode_text
 from tests.end_to_end.ports import free_ports

@@ -9,7 +9,7 @@ import dns.rdatatype
 import dns.zone
 import pytest
 
-from dns_node.integrations.backends.served_serials import ask_serials
+from dns_node.integrations.backends.zone_file_server import ask_serials
 from tests.end_to_end.dns_client import NOT_YET
 from tests.end_to_end.primaries import PrimaryServer, zone_text
 from tests.end_to_end.test_copied_zones import Site, transfer

@@ -8,8 +8,8 @@ import dns.query
 import pytest
 
 from dns_node.config.address import Address
+from dns_node.integrations.importing.verify.access import Probe
 from dns_node.integrations.importing.verify.local_clients import Client
-from dns_node.integrations.importing.verify.update_probes import Probe
 from dns_node.transfers.tsig_key import TsigKeyText
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import A

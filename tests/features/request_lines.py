@@ -6,7 +6,7 @@ from io import BytesIO
 
 import dns.update
 
-from dns_node.features.transfers.dynamic_update import update
+from dns_node.features.transfers.forwarded_updates import update
 from dns_node.features.transfers.processes.clients import find_actor
 from dns_node.interfaces.http.router import HttpRequest
 from dns_node.wire.messages import parse

@@ -24,7 +24,7 @@ from dns_node.config.shared_settings import in_force
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.zone.owner import Panel, Secondary, compose_owner
 from dns_node.dns.zone.snapshot import SourceKey
-from dns_node.features.transfers.dynamic_update import update
+from dns_node.features.transfers.forwarded_updates import update
 from dns_node.features.transfers.secondary_zones import SecondaryZones
 from dns_node.integrations.directadmin.router import PanelRouter
 from dns_node.interfaces.http.router import HttpRequest

@@ -5,7 +5,7 @@ import asyncio
 import dns.update
 import pytest
 
-from dns_node.features.transfers.dynamic_update import update
+from dns_node.features.transfers.forwarded_updates import update
 from dns_node.service.requests.request import Actor
 from dns_node.wire.codes import NOERROR, REFUSED
 from dns_node.wire.messages import parse

@@ -13,7 +13,7 @@ from dns_node.cluster.operations.zone_files import Import
 from dns_node.dns.zone.record_line import rrset_lines
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.accounts.accounts import SECRET_OCTETS, NewAccount, make_account
-from dns_node.features.transfers.dynamic_update import update
+from dns_node.features.transfers.forwarded_updates import update
 from dns_node.service.changes.update_message import read_update
 from dns_node.service.changes.update_retries import UPDATE_PERIOD_MS, resolve_update_id
 from dns_node.service.reports.answer import Done, Refused

@@ -12,7 +12,7 @@ from dns_node.config.launch import with_shared
 from dns_node.config.live_changes import find_changes, with_changes
 from dns_node.config.worker_settings import WorkerSettings
 from dns_node.dns.answer.settings import answer_settings
-from dns_node.features.settings.cache_writer import CacheWriter
+from dns_node.features.settings.in_force import CacheWriter
 from dns_node.resolver.feeds.generated_zones import zones_of_names
 from dns_node.resolver.policy.local_names import build_local_names
 from tests.features.local_names.test_actions import do

@@ -29,7 +29,7 @@ from dns_node.dns.zone.owner import (
 )
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.accounts.accounts import make_account
-from dns_node.features.transfers.dynamic_update import update
+from dns_node.features.transfers.forwarded_updates import update
 from dns_node.features.transfers.processes.handover import Handover
 from dns_node.features.transfers.secondary_zone_changes import change_of
 from dns_node.features.zone_files.managed_files import ManagedFiles

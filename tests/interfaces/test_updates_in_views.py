@@ -8,7 +8,7 @@ import pytest
 
 from dns_node.config.shared_settings import read_shared
 from dns_node.dns.answer.views import Views
-from dns_node.features.transfers.dynamic_update import update
+from dns_node.features.transfers.forwarded_updates import update
 from dns_node.service.changes.update_message import read_update
 from dns_node.service.reports.answer import Done, Refused
 from dns_node.transfers.client_views import choose_updated_view

@@ -19,8 +19,11 @@ from dns_node.resolver.question import Outcome, OwnedRRset, Question, Security
 from dns_node.resolver.upstreams import response_kinds as kinds
 from dns_node.resolver.upstreams.capabilities import Rank, rank_of
 from dns_node.resolver.upstreams.message import compose_query, is_reply, parse_response
-from dns_node.resolver.upstreams.response_classifier import classify_response
-from dns_node.resolver.upstreams.section_rrsets import group_records, owned_rrset
+from dns_node.resolver.upstreams.response_classifier import (
+    classify_response,
+    group_records,
+    owned_rrset,
+)
 from dns_node.wire.codes import AA, AD, IN, NOERROR, NXDOMAIN, QR, REFUSED, TC
 from dns_node.wire.edns import UDP_SIZE_OCTETS, Edns
 from dns_node.wire.edns_codes import COOKIE, PADDING

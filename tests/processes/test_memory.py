@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from dns_node.processes.supervisor.incidents import HOLD_S, Incidents
+from dns_node.processes.supervisor.supervisor import HOLD_S, Incidents
 from dns_node.system.memory_use import MemoryUse
 from dns_node.system.out_of_memory import REPORT, OomKills
 from dns_node.system.restart_backoff import STABLE_S, RestartBackoff
@@ -18,7 +18,7 @@ from tests.worlds import WORLD
 
 KILLED_HELPER = """
 import itertools
-from dns_node.system.helper_process import HelperProcess
+from dns_node.system.process import HelperProcess
 HelperProcess("test", ["sh", "-c", "kill -9 $$"], OomKills(itertools.count().__next__)).wait()
 """
 

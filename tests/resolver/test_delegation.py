@@ -4,7 +4,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dns_node.resolver.cache.invalidations import Invalidations
-from dns_node.resolver.iterator.qname_minimisation import MINIMISE_COUNT_MAX, next_name
+from dns_node.resolver.iterator.referrals import MINIMISE_COUNT_MAX, next_name
 from dns_node.resolver.question import Server
 from dns_node.resolver.upstreams.delegation import CUT_FAILURE_MAX_S, Delegation, Delegations
 from dns_node.resolver.upstreams.name_servers import NameServer

@@ -7,7 +7,7 @@ import dns.update
 import pytest
 
 from dns_node.cluster.operations.records import Add
-from dns_node.features.transfers.dynamic_update import update
+from dns_node.features.transfers.forwarded_updates import update
 from dns_node.service.access.rules import known_rules
 from dns_node.service.reports.consequences import (
     Hiding,

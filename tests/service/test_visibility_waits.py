@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 from twisted.internet.defer import Deferred
 
-from dns_node.service.changes.visibility_waits import VisibilityWaits
+from dns_node.service.changes.replicated_store import VisibilityWaits
 from dns_node.service.reports.answer import Visibility
 from tests.service.test_leader_service import start
 

@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 from dns_node.config.private_zones import Privacy
 from dns_node.dns.answer.visibility import ZoneVisibility
-from dns_node.features.transfers.processes.name_servers import NameServerAddresses
+from dns_node.features.transfers.processes.notifier import NameServerAddresses
 from dns_node.wire.names import parse_name
 from tests.worlds import WORLD
 

@@ -12,7 +12,7 @@ import dns.rrset
 import pytest
 
 from dns_node.features.transfers.processes.notify_client import NotifyClient
-from dns_node.integrations.backends.served_serials import ask_serials
+from dns_node.integrations.backends.zone_file_server import ask_serials
 from dns_node.transfers.client import Primary, TransferError, fetch_soa
 from dns_node.transfers.notify_schedule import Secondary, Task
 from dns_node.transports.source_addresses import ANY_SOURCE, Sources

@@ -6,6 +6,8 @@ joins, keys and statistics.
 Timeouts follow progress: a timeout starts again if data has arrived or left while it ran.
 """
 
+import socket
+import struct
 from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
@@ -15,7 +17,6 @@ from twisted.internet.defer import Deferred
 
 from dns_node.cluster.members.hello import Peer
 from dns_node.cluster.members.peer_connection import PeerConnection
-from dns_node.cluster.members.tcp_info import acknowledged_octets
 
 RECEIVE_OCTETS_MAX = 4 * 1024 * 1024
 UNREAD_S_MAX = 60.0
@@ -23,6 +24,23 @@ UNREAD_S_MAX = 60.0
 PROGRESS_OCTETS_PER_S_MIN = 1024
 """The lowest rate that counts as progress. Pings stay far below it, so a peer that is connected but
 never answers still times out."""
+_BYTES_ACKED = struct.Struct("=120xQ")
+"""Linux's ``struct tcp_info`` up to its field ``tcpi_bytes_acked``."""
+
+
+def acknowledged_octets(tls_transport: Any) -> int:
+    """Return how many octets the peer's kernel has acknowledged on the TCP connection beneath
+    *tls_transport*; 0 if that is unknown.
+
+    Twisted only reports when its own buffer is empty. The kernel's buffer holds megabytes, which
+    take minutes to leave over a slow link.
+    """
+    try:
+        handle = tls_transport.transport.getHandle()
+        info = handle.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, _BYTES_ACKED.size)
+        return int(_BYTES_ACKED.unpack(info)[0])
+    except AttributeError, OSError, struct.error:
+        return 0  # The connection has ended, or the system lacks this counter.
 
 
 class ChannelClosedError(Exception):

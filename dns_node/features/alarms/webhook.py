@@ -1,22 +1,26 @@
 """Compares the active alarms with what the webhook has confirmed, and sends the difference."""
 
 import logging
+from collections.abc import Collection
+from contextlib import suppress
 from dataclasses import dataclass
+from hashlib import sha256
 from math import inf
 from pathlib import Path
 from typing import Final
 
+import msgspec
+
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import DnsNodeError, StoreError
 from dns_node.diagnostics.printable import printable
-from dns_node.features.alarms.delivery import SETTING, Delivery
+from dns_node.features.alarms.delivery import SETTING, Delivery, Outcome
 from dns_node.features.alarms.quiet import QUIET_MODE
-from dns_node.features.alarms.receiver_state import ReceiverState, Told
 from dns_node.features.alarms.receivers import Notice, receiver_of
-from dns_node.features.alarms.retries import Failure, Retries
 from dns_node.service.alarms import Alarm, AlarmKind, Place, Urgency, failure_of, origin_of
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
+from dns_node.store.private_files import atomic_write
 
 _PLACE: Final = Place("setting", SETTING)
 FAILING: Final = failure_of("sending alarms to the webhook", place=_PLACE).about()
@@ -32,6 +36,147 @@ RELAY_S: Final = 30.0
 """Delay for the end of an alarm that another node has reported, and may report again."""
 
 _log = logging.getLogger("dns_node.alarm")
+FILE_NAME: Final = "webhook.json"
+RETRY_S_MAX: Final = 60.0
+REFUSED_RETRY_S: Final = 300.0
+PAUSE_S_MAX: Final = 3600.0
+"""The longest pause that a receiver can ask for."""
+GIVE_UP_S: Final = 86_400.0
+_ABOUT_MESSAGE: Final = (400, 413, 422)
+"""The statuses that say nothing about the receiver's health."""
+
+
+# Decides which message the webhook gets next, and when, after failures. No I/O.
+@dataclass(slots=True)
+class _BackOff:
+    """A pause that doubles with each failure after the first."""
+
+    next_s: float = 0.0
+    until_s: float = -inf
+
+    def extend(self, now_s: float) -> None:
+        self.until_s = now_s + self.next_s
+        self.next_s = min(2 * self.next_s or 1.0, RETRY_S_MAX)
+
+
+@dataclass(slots=True)
+class Failure:
+    """The last *outcome* of a message that has failed since *since_s*, and its next try."""
+
+    outcome: Outcome
+    since_s: float
+    due_s: float
+
+    @property
+    def is_hopeless(self) -> bool:
+        """Whether the message itself is the likely cause, and has failed for `GIVE_UP_S`."""
+        is_old = self.due_s > self.since_s + GIVE_UP_S
+        return is_old and self.outcome.status in (*_ABOUT_MESSAGE, 500)
+
+
+class Retries:
+    """Paces the messages for one receiver, which are identified by their subjects.
+
+    First tries and retries have a back-off each. So a receiver that is down gets two requests a
+    minute however many alarms wait, and messages that always fail don't delay new ones.
+    """
+
+    def __init__(self) -> None:
+        self.failures: dict[str, Failure] = {}
+        self._first_tries, self._retries = _BackOff(), _BackOff()
+        self._paused_until_s = -inf
+
+    def choose(self, waiting: Collection[str], now_s: float) -> str | None:
+        """Return the subject, among all that are *waiting*, to send now."""
+        if now_s < self._paused_until_s:
+            return None  # The failure that explains the pause is kept.
+        self.failures = failures = {s: each for s, each in self.failures.items() if s in waiting}
+        first = next((subject for subject in waiting if subject not in failures), None)
+        if first is not None and now_s >= self._first_tries.until_s:
+            return first
+        oldest = min(failures, key=lambda subject: failures[subject].due_s, default=None)
+        if oldest is not None and now_s >= max(failures[oldest].due_s, self._retries.until_s):
+            return oldest
+        return None
+
+    def note(self, subject: str, outcome: Outcome, now_s: float) -> Failure | None:
+        """Record the *outcome* of the message about *subject*, and return its failure, if any."""
+        before = self.failures.pop(subject, None)
+        if outcome.is_accepted:
+            self._first_tries, self._retries = _BackOff(), _BackOff()
+            return None
+        self._paused_until_s = inf if outcome.is_gone else now_s + min(outcome.wait_s, PAUSE_S_MAX)
+        if before or outcome.status not in _ABOUT_MESSAGE:
+            (self._retries if before else self._first_tries).extend(now_s)
+        since_s = before.since_s if before else now_s
+        wait_s = REFUSED_RETRY_S if outcome.is_refused else min(now_s - since_s + 1, RETRY_S_MAX)
+        self.failures[subject] = Failure(outcome, since_s, now_s + wait_s)
+        return self.failures[subject]
+
+
+class Told(msgspec.Struct):
+    """An alarm that the receiver may regard as firing. See `Alarm` for most fields.
+
+    It *is_confirmed* if the last message about it said "firing" and was accepted. Otherwise the
+    receiver's state is unknown, because a reply may have been lost. If the alarm is known to be
+    over, *end* has the text and the time in milliseconds of the message that is still to be sent.
+    """
+
+    text: str
+    since_ms: int
+    group: str
+    items: int
+    recheck_s: float
+    is_confirmed: bool = False
+    end: tuple[str, int] | None = None
+
+
+class _Saved(msgspec.Struct):
+    receiver: str = ""
+    told: dict[str, Told] = {}
+
+
+class ReceiverState:
+    """The alarms that one receiver may regard as firing, kept in a file in *directory*."""
+
+    def __init__(self, directory: Path):
+        self._path = directory / FILE_NAME
+        self._outdated_path = self._path.with_suffix(".outdated")
+        self._state = _Saved()
+        self._octets = msgspec.json.encode(self._state)
+        for path in self._outdated_path, self._path:
+            with suppress(OSError, ValueError):  # Without it, the active alarms are sent again.
+                self._state = msgspec.json.decode(path.read_bytes(), type=_Saved)
+                if path == self._outdated_path:
+                    for told in self.told.values():
+                        told.is_confirmed, told.end = False, None
+
+    @property
+    def told(self) -> dict[str, Told]:
+        """The alarms by subject. Callers change them, and then call `save`."""
+        return self._state.told
+
+    def follow(self, url: str) -> None:
+        """Forget the alarms if they were told to another receiver than *url*."""
+        receiver = sha256(url.encode(errors="replace")).hexdigest()
+        if receiver != self._state.receiver:
+            self._state = _Saved(receiver)
+
+    def save(self) -> None:
+        """Write the file if anything has changed. Raises OSError."""
+        if (octets := msgspec.json.encode(self._state)) == self._octets:
+            return
+        self._octets = b""
+        try:
+            # Waiting for a failing disk would delay the alarm about it.
+            with atomic_write(self._path, sync="nothing") as file:
+                file.write(octets)
+        except OSError:
+            with suppress(OSError):  # Renaming needs no space.
+                self._path.replace(self._outdated_path)
+            raise
+        self._outdated_path.unlink(missing_ok=True)
+        self._octets = octets
 
 
 class WebhookError(DnsNodeError):

@@ -13,7 +13,7 @@ from dns_node.cluster.operations.conditions import (
     ZoneIs,
 )
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
-from dns_node.cluster.operations.needs import Need
+from dns_node.cluster.operations.needs import AuthorizationContext, Need
 from dns_node.cluster.operations.note_keys import (
     AWAITED,
     delegation_key,
@@ -25,6 +25,10 @@ from dns_node.cluster.operations.records import Remove, Replace
 from dns_node.cluster.operations.wording import rrset_name
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.config.cluster_settings import VIEWS
+from dns_node.config.reverse_records import (
+    REVERSE_RECORDS,
+    read_followed_zones,
+)
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint, Message, Severity
@@ -44,7 +48,6 @@ from dns_node.features.delegations.moving import (
     put_rrset,
     search_below,
 )
-from dns_node.features.delegations.reverse_records import inherit_reverse_records
 from dns_node.features.dnssec.awaited_zones import delete_signing_request
 from dns_node.features.dnssec.hosted_parent import (
     Cut,
@@ -55,6 +58,7 @@ from dns_node.features.dnssec.hosted_parent import (
     find_obstacle,
 )
 from dns_node.features.dnssec.signing_plans import choose_child_keys
+from dns_node.features.reverse.switches import put_switch, switches_are
 from dns_node.service.changes.domain_guard import find_named
 from dns_node.service.changes.hidden_records import NO_ROWS
 from dns_node.service.keys.zone_keys import ENDING, KEY_TTL_S, ds_rdata
@@ -67,6 +71,7 @@ from dns_node.service.requests.zone_templates import DEFAULT, SETTING
 from dns_node.service.signing.zone_signing import NAME_CHARACTERS_MAX, find_keys, is_ours, put_keys
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.reader import LmdbReader
+from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import ancestors, is_subdomain, name_text, parent
 from dns_node.wire.rrset import Node, RRset, WireName
 from dns_node.wire.rrtypes import AAAA, CNAME, DS, NS, SOA, A
@@ -75,6 +80,38 @@ from dns_node.wire.soa import without_serial
 Glue = dict[tuple[WireName, int], RRset]
 """Address records by owner and type."""
 _NOT_MOVED = "records_not_moved"
+
+
+def inherit_reverse_records(
+    snapshot: StoreSnapshot, cut: Cut, edits: Edits, may: Callable[[Need], bool]
+) -> Edits:
+    """Return *edits*, extended so that the child zone of *cut* gets reverse records for the same
+    networks as its parent. If the actor *may* not turn them on, add only a warning, because other
+    accounts may have the right to change the child zone."""
+    stored = snapshot.setting(REVERSE_RECORDS.name)
+    zones = read_followed_zones(stored)
+    if cut.above not in zones or cut.apex in zones:
+        return edits
+    name, above, networks = name_text(cut.apex), name_text(cut.above), zones[cut.above]
+    put = put_switch(snapshot, cut.apex, networks)
+    if not all(map(may, put.needs(AuthorizationContext(snapshot, is_forced=False)))):
+        command = " ".join(("REVERSE", name, "on", *map(str, networks)))
+        warning = Message.warning(
+            "no_reverse_records",
+            "addresses in {child:name} get no PTR records, unlike those in {zone:name} An "
+            "administrator can turn them on",
+            Hint(f": {command}", page="."),
+            child=name,
+            zone=above,
+        )
+        return replace(edits, notes=(*edits.notes, warning))
+    text = "reverse records are now on for {child:name}, as for {zone:name}"
+    return replace(
+        edits,
+        operations=(*edits.operations, put),
+        preconditions=(*edits.preconditions, switches_are(snapshot)),
+        notes=(*edits.notes, Message.note("reverse_records_on", text, child=name, zone=above)),
+    )
 
 
 def require_cut(snapshot: LmdbSnapshot, apex: WireName) -> Cut:

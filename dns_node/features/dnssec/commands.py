@@ -1,13 +1,17 @@
 """Carries out DNSSEC commands from users: signing a zone, rolling its keys, and unsigning it."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import partial
+from random import Random
 from typing import Final
 
-from dns_node.diagnostics.errors import InputError
+from dns_node.cluster.operations.needs import secret_name
+from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.dnssec.validity import SigningTime
+from dns_node.dns.zone.signed import is_signed
+from dns_node.features.dnssec.awaited_zones import delete_signing_request, is_awaited
 from dns_node.features.dnssec.hosted_parent import (
     compute_due_ds,
     find_cut,
@@ -24,10 +28,11 @@ from dns_node.features.dnssec.other_signers import (
     plan_removing_key,
     warn_of_removed,
 )
-from dns_node.features.dnssec.resigning import plan_resigning
 from dns_node.features.dnssec.signing_plans import (
+    find_zone,
     plan_denial,
     plan_digest,
+    plan_keys,
     plan_mode,
     plan_ordered_step,
     plan_rollover,
@@ -37,13 +42,14 @@ from dns_node.features.dnssec.signing_plans import (
 from dns_node.service.changes.replicated_store import ReplicatedStore
 from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.service.keys.parent_ds import FORMER_TTL_S, ParentDs, ask_parent
+from dns_node.service.keys.waits import restart_waits
 from dns_node.service.keys.zone_keys import ENDING, WANTED, ParentSet, ds_rdata
 from dns_node.service.node import NodeApi
 from dns_node.service.own_lookups import find_parent_servers, is_private
 from dns_node.service.reports.answer import Answer, Done, Refused
 from dns_node.service.requests.request import NO_OPTIONS, Actor, Edits, Options
 from dns_node.service.requests.resources import Resource
-from dns_node.service.signing.zone_signing import find_keys, is_ours
+from dns_node.service.signing.zone_signing import find_keys, is_ours, is_signed_with, open_keys
 from dns_node.store.cached_ttls import cached_ttl_s, find_old_ttls
 from dns_node.store.reader import LmdbReader
 from dns_node.system.threads import run_in_pool
@@ -54,6 +60,38 @@ Plan = Callable[[LmdbReader], Edits | None]
 KEY_ORDERS: Final = ("add-key", "remove-key")
 DS_TTL_S: Final = 86_400
 """The TTL assumed for the parent's DS record when a forced rollover step skips the DS query."""
+
+
+def plan_resigning(
+    snapshot: LmdbReader,
+    apex: WireName,
+    keys: Mapping[str, bytes],
+    now: SigningTime,
+    rng: Random,
+    *,
+    is_forced: bool,
+) -> Edits | None:
+    """Return the edits that replace all signatures and key records of the zone at *apex*.
+
+    The stored keys keep their states, so a rollover goes on. A zone that is unsigned or has no
+    stored keys is signed as by ``on``. Raises InputError if the zone publishes only keys of another
+    signer, unless *is_forced*.
+    """
+    name, header = name_text(apex), find_zone(snapshot, apex)
+    node = snapshot.node(header.zone_id, apex) or {}
+    stored = None
+    if is_signed(node) and snapshot.secret(secret_name(apex)) is not None:
+        stored = open_keys(snapshot, apex, keys)
+    if stored is None or not stored.signing:
+        return plan_signing(snapshot, apex, ANY_KEYS, keys, now, rng, is_forced=is_forced)
+    if not is_forced and not is_signed_with(node, stored):
+        what = "is signed with other keys than those that this cluster has stored for it."
+        hint = "Add force if the DS record in the parent zone is for the stored keys."
+        raise InputError([Problem(name, what, hint)])
+    stored, reason = restart_waits(stored, now.ms, 0), f"{name} is signed afresh"
+    edits = plan_keys(snapshot, apex, stored, keys, now, reason, rng, is_afresh=True)
+    request = delete_signing_request(snapshot, apex) if is_awaited(snapshot, apex) else ()
+    return replace(edits, operations=(*edits.operations, *request))
 
 
 async def change_signing(

@@ -1,23 +1,27 @@
 """The leader's background task that expires old signatures, large changes and outcomes. Unlike
 `trimming`, it also reaches the newest revisions, so it takes their ages from `ages`."""
 
+import zlib
 from collections.abc import Callable
+from contextlib import suppress
 from itertools import islice
 from pathlib import Path
 from typing import Any, Final
+
+import msgspec
 
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.expiry import ITEMS_MAX, DropRenewals, Expire
 from dns_node.cluster.replication.replica import Replica
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.zone.snapshot import SourceKey
-from dns_node.features.history.ages import Ages
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.reports.answer import Done, Refused, refusal_text
 from dns_node.service.requests.request import Actor, Edits
 from dns_node.service.scheduler import task
 from dns_node.service.slices import Slices
+from dns_node.store import write_behind
 from dns_node.store.domain_sets import SET_ROW_PREFIX
 from dns_node.store.entry_lists import is_row
 from dns_node.store.history import (
@@ -31,6 +35,7 @@ from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.past_zone import search_deleted_zones
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import compose_u64, parse_recorded, parse_u64
+from dns_node.system.world import World
 
 SIGNATURES_S: Final = 14 * 86_400
 """Renewed signatures are kept this long, for incremental transfers."""
@@ -47,6 +52,79 @@ STEP_OCTETS: Final = 1 << 20
 """One step examines history rows of about this size in all."""
 OUTCOMES_MIN, OUTCOMES_PER_STEP = 100, 2000
 """Limits on the outcomes that expire together. Each expiry has an outcome of its own."""
+FILE_NAME: Final = "history-ages"
+DOWNTIME_S_MAX: Final = 86_400.0
+"""At most this much of each downtime counts, since only the system clock can tell its length."""
+PRECISION: Final = 0.01
+"""An age may be too low by this share, or by `STEP_S`."""
+STEP_S: Final = 60.0
+
+
+# Measures the age of changes by the time that this node has been running since it applied them. A
+# wrong system clock can't make a change look old, as it can with the time in a history row.
+class Mark(msgspec.Struct, frozen=True, array_like=True):
+    """At the running time *at_s*, the store had reached the log entry *index* and *revision*."""
+
+    at_s: float = 0.0
+    index: int = 0
+    revision: int = 0
+
+
+class _Saved(msgspec.Struct, frozen=True):
+    running_s: float
+    latest_ms: int
+    marks: list[Mark]
+    examined: dict[str, int] = {}
+
+
+class Ages:
+    """Continues the measurement that is saved in *directory*; without a sound file, all changes
+    count as new. *seconds* is a monotonic clock, and *now_ms* the Unix time."""
+
+    def __init__(self, world: World, directory: Path, seconds: Callable[[], float], now_ms: int):
+        self._world, self._path, self._seconds = world, directory / FILE_NAME, seconds
+        saved = _Saved(0.0, now_ms, [])
+        with suppress(OSError, msgspec.DecodeError):
+            octets = self._path.read_bytes()
+            if zlib.crc32(octets[4:]) == int.from_bytes(octets[:4]):
+                saved = msgspec.msgpack.decode(octets[4:], type=_Saved)
+        downtime_s = min(max(0.0, (now_ms - saved.latest_ms) / 1000), DOWNTIME_S_MAX)
+        self._started_s = seconds() - saved.running_s - downtime_s
+        self._marks = saved.marks
+        self.examined = saved.examined
+        """The last revision that each search of the history has dealt with."""
+        self._latest_ms = max(now_ms, saved.latest_ms)
+        """The latest Unix time seen, so that a clock that goes back and forth gains nothing."""
+
+    def _running_s(self) -> float:
+        return self._seconds() - self._started_s
+
+    def note(self, index: int, revision: int) -> None:
+        """Record that the store is now at the log entry *index* and at *revision*."""
+        marks, now_s = self._marks, self._running_s()
+        while marks and (marks[-1].index > index or marks[-1].revision > revision):
+            marks.pop()  # An earlier store has replaced this one.
+            self.examined.clear()
+        if marks and marks[-1].at_s // STEP_S == now_s // STEP_S:
+            marks.pop()
+        marks.append(Mark(now_s, index, revision))
+
+    def older_than(self, age_s: float) -> Mark:
+        """Return how far the store had come at least *age_s* ago."""
+        until_s = self._running_s() - age_s
+        return next((each for each in reversed(self._marks) if each.at_s <= until_s), Mark())
+
+    def save(self, now_ms: int) -> None:
+        """Thin out the old marks, and write the file if the disk allows it."""
+        now_s, marks = self._running_s(), list[Mark]()
+        for mark in self._marks:
+            if len(marks) > 1 and mark.at_s - marks[-2].at_s < (now_s - mark.at_s) * PRECISION:
+                marks.pop()
+            marks.append(mark)
+        self._marks, self._latest_ms = marks, max(now_ms, self._latest_ms)
+        octets = msgspec.msgpack.encode(_Saved(now_s, self._latest_ms, marks, self.examined))
+        with suppress(OSError):  # An outdated file only delays the expiry.
+            write_behind.replace(self._path, zlib.crc32(octets).to_bytes(4) + octets, self._world)
 
 
 def _is_of_signer(snapshot: LmdbSnapshot, value: bytes) -> bool:

@@ -1,5 +1,6 @@
 """Answers TKEY queries, with which clients establish and delete contexts (RFC 3645 section 4)."""
 
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from hashlib import sha256
 from pathlib import Path
@@ -9,8 +10,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from dns_node.diagnostics.errors import WireError
-from dns_node.features.kerberos.acceptor import MismatchError, accept
-from dns_node.features.kerberos.contexts import Contexts, Established
+from dns_node.features.kerberos.acceptor import Context, MismatchError, accept
 from dns_node.features.kerberos.keytab import KerberosError
 from dns_node.wire import tsig
 from dns_node.wire.codes import ANY_CLASS, BADKEY, FORMERR, NOERROR, QR, RD, REFUSED
@@ -33,6 +33,69 @@ from dns_node.wire.transport import UDP
 LIFETIME_S_MAX: Final = 3600
 MISMATCH_KEPT_S: Final = 3600
 """How long a ticket that did not fit is reported, unless another ticket is accepted."""
+CONTEXTS_MAX: Final = 10_000
+PER_PRINCIPAL_MAX: Final = 100
+
+
+@dataclass(frozen=True, slots=True)
+class Established:
+    """A *context* that is valid until the Unix time *until_s*. The hash of the client's token and
+    our *reply* to it are kept for a client that repeats its request."""
+
+    context: Context
+    until_s: int
+    token_hash: bytes
+    reply: bytes
+
+
+class Contexts(Mapping[WireName, Context]):
+    """The contexts by key name. A new one displaces the oldest of its principal, or else the oldest
+    of all, if a limit is reached. The client of that context then negotiates again."""
+
+    def __init__(self, size_max: int = CONTEXTS_MAX, per_principal_max: int = PER_PRINCIPAL_MAX):
+        self._size_max, self._per_principal_max = size_max, per_principal_max
+        self._by_name: dict[WireName, Established] = {}
+        self._names: dict[str, list[WireName]] = {}
+
+    def __getitem__(self, name: WireName) -> Context:
+        return self._by_name[name].context
+
+    def __iter__(self) -> Iterator[WireName]:
+        return iter(self._by_name)
+
+    def __len__(self) -> int:
+        return len(self._by_name)
+
+    def find(self, name: WireName, now_s: int) -> Established | None:
+        """Return the context *name* if it is still valid. An expired one is removed."""
+        found = self._by_name.get(name)
+        if found is not None and now_s >= found.until_s:
+            self.remove(name)
+            return None
+        return found
+
+    def add(self, new: Established) -> None:
+        """Keep *new*, whose name must be unused."""
+        name, principal = new.context.name, new.context.principal
+        assert name not in self._by_name
+        if len(own := self._names.get(principal, [])) >= self._per_principal_max:
+            self.remove(own[0])
+        elif len(self._by_name) >= self._size_max:
+            self.remove(next(iter(self._by_name)))
+        self._by_name[name] = new
+        self._names.setdefault(principal, []).append(name)
+
+    def remove(self, name: WireName) -> None:
+        """Remove the context *name*, which must exist."""
+        principal = self._by_name.pop(name).context.principal
+        self._names[principal].remove(name)
+        if not self._names[principal]:
+            del self._names[principal]
+
+    def expire(self, now_s: int) -> None:
+        """Remove all expired contexts."""
+        for name in [name for name, each in self._by_name.items() if now_s >= each.until_s]:
+            self.remove(name)
 
 
 class NegotiationState(Struct, frozen=True):

@@ -1,27 +1,143 @@
 """Renders the metrics of one node in the classic Prometheus text format or in OpenMetrics. Both
 formats have the same series."""
 
-from collections.abc import Callable, Collection, Iterable, Iterator
+import contextlib
+import ipaddress
+import os
+import re
+import struct
+from collections import Counter
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
+from pathlib import Path
 from typing import Final
 
 from prometheus_client import exposition, openmetrics
 from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector, CollectorRegistry
 
+from dns_node.config.address import Address
+from dns_node.config.nodes import NodeSettings
 from dns_node.diagnostics.errors import StoreError
-from dns_node.diagnostics.metric_families import by_label, family, info, single
-from dns_node.features.monitoring.host_readings import HostReadings, read_host
-from dns_node.features.monitoring.worker_metrics import worker_families
+from dns_node.diagnostics.metric_families import by_label, family, histogram, info, single
+from dns_node.diagnostics.metrics import (
+    COUNTERS,
+    LABELLED,
+    LATENCY_BOUNDS_US,
+    STAGE_BOUNDS_US,
+    STAGES,
+)
 from dns_node.features.pools.metrics import pool_families
 from dns_node.features.pools.state import PoolStates
 from dns_node.service.node import NodeApi
 from dns_node.service.slices import in_slices
 from dns_node.service.status import MemberStatus, NodeStatus, StoreStatus
 from dns_node.transfers.backend_state import BackendState
+from dns_node.transports.stage_times import stage_rows
 from dns_node.wire.names import name_text
+
+_TABLES: Final = ("/proc/self/net/udp", "/proc/self/net/udp6")
+_SERIES: Final = re.compile(r'(\w+)(?:{(\w+)="(\w+)"})?')
+"""Matches a series: a metric name, optionally with one label and its value."""
+
+_DIFFERENCES: Final = ("decoder", "zone_manager")
+"""Query processing stages whose message count is not exported. It is the difference of two counters
+and can briefly decrease, which Prometheus would interpret as a restart."""
+
+
+def worker_families(counters: Mapping[str, int]) -> Iterator[Metric]:
+    """Yield the metric families for *counters*, the totals of all workers."""
+    labelled: dict[tuple[str, str], dict[str, int]] = {}
+    for counter in COUNTERS.values():
+        if match := _SERIES.fullmatch(counter.metric):
+            name, label, value = match.groups()
+            if label is None:
+                meaning = counter.meaning[0].upper() + counter.meaning[1:]
+                yield single(name, meaning, counters[counter.name])
+            else:
+                labelled.setdefault((name, label), {})[value] = counters[counter.name]
+    for (name, label), numbers in labelled.items():
+        yield by_label(name, LABELLED[name], label, numbers)
+    buckets = [counters[f"latency_{bound_us}us"] for bound_us in LATENCY_BOUNDS_US]
+    yield histogram(
+        "reply_latency_seconds",
+        "Time from the receipt of a query to its reply",
+        LATENCY_BOUNDS_US,
+        [((), [*buckets, counters["latency_over"]], counters["latency_sum_us"])],
+    )
+    yield from _stage_families(counters)
+
+
+def _stage_families(counters: Mapping[str, int]) -> Iterator[Metric]:
+    rows = list(zip(STAGES, stage_rows(counters).values(), strict=True))
+    for name, documentation, part in (
+        ("stage_in_flight", "Messages in a stage now", "in flight"),
+        ("stage_waiting", "Messages that wait before a stage", "waiting"),
+        ("stage_failed_total", "Messages that failed in a stage", "failed"),
+    ):
+        yield family(name, documentation, [((stage,), row[part]) for stage, row in rows], ["stage"])
+    done = [((stage,), row["done"]) for stage, row in rows if stage not in _DIFFERENCES]
+    yield family("stage_done_total", "Messages that went through a stage", done, ["stage"])
+    yield histogram(
+        "stage_duration_seconds",
+        "Time in a stage, where it is measured",
+        STAGE_BOUNDS_US,
+        [((stage,), *_durations(counters, stage)) for stage in STAGES],
+        ["stage"],
+    )
+
+
+def _durations(counters: Mapping[str, int], stage: str) -> tuple[list[int], int]:
+    """Return the histogram of the time spent in the query processing *stage*: its bucket counts,
+    and the total time in microseconds."""
+    bounds = [*(f"{bound_us}us" for bound_us in STAGE_BOUNDS_US), "over"]
+    buckets = [counters[f"stage_{stage}_{bound}"] for bound in bounds]
+    return buckets, counters[f"stage_{stage}_sum_us"]
+
+
+@dataclass(frozen=True, slots=True)
+class HostReadings:
+    """Kernel statistics about a node's sockets and disk.
+
+    *udp_drops* counts the datagrams dropped because of full socket buffers, by listening address.
+    The sizes refer to the data directory's file system, and are None if unknown."""
+
+    udp_drops: Mapping[str, int] = field(default_factory=dict)
+    disk_size_octets: int | None = None
+    disk_free_octets: int | None = None
+
+
+def parse_udp_drops(table: str) -> Counter[Address]:
+    """Return how many datagrams were dropped at each local address in *table*, which has the form
+    of /proc/net/udp or udp6.  Sockets with the same address are added up."""
+    drops: Counter[Address] = Counter()
+    for line in table.splitlines()[1:]:
+        columns = line.split()
+        host, _, port = columns[1].partition(":")
+        drops[Address(_parse_host(host), int(port, 16))] += int(columns[-1])
+    return drops
+
+
+def _parse_host(digits: str) -> str:
+    """Return the IP address in *digits*: its 32-bit words in hexadecimal, in host byte order."""
+    words = [int(digits[at : at + 8], 16) for at in range(0, len(digits), 8)]
+    return str(ipaddress.ip_address(struct.pack(f"={len(words)}I", *words)))
+
+
+def read_host(node: NodeSettings) -> HostReadings:
+    """Read the UDP drop counters and the disk space of *node*, omitting unavailable values."""
+    drops: Counter[Address] = Counter()
+    for table in _TABLES:
+        with contextlib.suppress(OSError):
+            drops.update(parse_udp_drops(Path(table).read_text(encoding="ascii")))
+    here = {str(address): drops[address] for address in node.query_loc if address in drops}
+    try:
+        disk = os.statvfs(node.data_dir)
+    except OSError:
+        return HostReadings(here)
+    return HostReadings(here, disk.f_blocks * disk.f_frsize, disk.f_bavail * disk.f_frsize)
 
 
 @dataclass(frozen=True, slots=True)

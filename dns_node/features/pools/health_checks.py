@@ -2,18 +2,20 @@
 addresses."""
 
 import logging
-from collections.abc import Mapping, Sequence
+from collections import Counter
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
 import msgspec
-from twisted.internet.defer import Deferred
+from twisted.internet.defer import Deferred, DeferredSemaphore, ensureDeferred
 
 from dns_node.cluster.members.local_member import LocalMember
+from dns_node.cluster.members.side_channel import ChannelClosedError
 from dns_node.cluster.operations.conditions import OverlayHas
 from dns_node.cluster.operations.overlays import PutInOverlay
 from dns_node.diagnostics.alarm_text import AlarmText
-from dns_node.diagnostics.errors import StoreError
+from dns_node.diagnostics.errors import StoreError, WireError
 from dns_node.dns.answer.visibility import PUBLIC
 from dns_node.dns.zone.pool_checks import PoolCheck, Result
 from dns_node.dns.zone.pool_choices import POOL, POOL_INTERFACE, POOLS
@@ -28,7 +30,6 @@ from dns_node.features.pools.alarms import ALL_DOWN, CHECKS, DOWN, GROUPS, find_
 from dns_node.features.pools.check_scheduler import CheckScheduler
 from dns_node.features.pools.limits import describe_full_load
 from dns_node.features.pools.own_ports import find_known_owners, find_own, settle_owners
-from dns_node.features.pools.report_client import PoolQuestions
 from dns_node.features.pools.state import PoolStates, Reports
 from dns_node.features.pools.stored import PoolIndex, StoredPool
 from dns_node.features.pools.votes import (
@@ -42,9 +43,11 @@ from dns_node.features.pools.votes import (
     health_of,
     key_of,
     parse_question,
+    parse_report,
     target_of,
     verdicts_on,
 )
+from dns_node.features.statistics.cluster_statistics import ASKED_AT_ONCE, NO_ANSWER, WAIT_S
 from dns_node.service.alarm_groups import AlarmGroup
 from dns_node.service.alarms import AlarmKind, Audience, Place, Subject, Urgency, alarm_check
 from dns_node.service.lifecycle import NodeEvent, on
@@ -78,6 +81,49 @@ PUBLISHING_S: Final = 1.0
 """Time budget for one round of publishing; the remaining changes wait for fresh reports."""
 
 _log = logging.getLogger("dns_node.pools")
+OPEN_MAX: Final = 3
+"""Maximum number of outstanding requests per node."""
+
+
+class PoolQuestions:
+    """Requests health check reports from other nodes. *ask(node, octets)* sends one request and
+    returns the reply, or raises ChannelClosedError."""
+
+    def __init__(self, reactor: Any, ask: Callable[[str, bytes], Awaitable[bytes]]):
+        self._reactor, self._ask = reactor, ask
+        self._open: Counter[str] = Counter()
+
+    async def gather(self, nodes: Sequence[str], question: Question) -> dict[str, Report | str]:
+        """Return each node's report, or the reason why it sent none.  Waits at most `WAIT_S`."""
+        if not nodes:
+            return {}
+        octets, places = msgspec.msgpack.encode(question), DeferredSemaphore(ASKED_AT_ONCE)
+        found: dict[str, Report | str] = {}
+        done: Deferred[None] = Deferred()
+
+        async def take(node: str) -> None:
+            async with places:
+                found[node] = NO_ANSWER if done.called else await self._ask_one(node, octets)
+            if len(found) == len(nodes) and not done.called:
+                timer.cancel()
+                done.callback(None)
+
+        timer = self._reactor.callLater(WAIT_S, done.callback, None)
+        for node in nodes:
+            ensureDeferred(take(node))
+        await done
+        return {node: found.get(node, NO_ANSWER) for node in nodes}
+
+    async def _ask_one(self, node: str, octets: bytes) -> Report | str:
+        if self._open[node] >= OPEN_MAX:
+            return NO_ANSWER
+        self._open[node] += 1
+        try:
+            return parse_report(await self._ask(node, octets))
+        except (ChannelClosedError, WireError) as error:
+            return str(error)
+        finally:
+            self._open -= Counter([node])
 
 
 class PoolMonitor:

@@ -6,20 +6,23 @@ if it would widen anybody's access.
 """
 
 from dataclasses import replace
-from typing import Final
+from typing import Any, Final
 
 from dns_node.cluster.operations.settings import PutSetting, find_item_edits
 from dns_node.cluster.operations.staging import PublishRows
+from dns_node.config.device_rules import DEVICE_RULES, join_rules
+from dns_node.config.devices_section import DEVICES, Devices
+from dns_node.config.shared_settings import is_in_file, read_shared
 from dns_node.diagnostics.errors import InputError, Problem, first_problems
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.references.access_rules import find_widened_rules, follow_in_rules
 from dns_node.features.references.changed_names import (
     ChangedNames,
+    NameKind,
     find_changed_names,
     find_moves_into_existing,
 )
-from dns_node.features.references.device_rules import follow_in_device_rules
-from dns_node.features.references.draft import ReferenceDraft
+from dns_node.features.references.draft import READ_SETTINGS, ReferenceDraft
 from dns_node.features.references.in_settings import find_exposed_records, follow_in_settings
 from dns_node.features.references.list_rules import follow_in_lists
 from dns_node.service.changes.validation import PendingChange, Stage, guard, only_for, rewrite
@@ -30,6 +33,31 @@ from dns_node.store.history import UNDO_REASON
 from dns_node.store.item_edits import WITH_IDS
 
 PROBLEMS_MAX: Final = 20
+
+
+def follow_in_device_rules(draft: ReferenceDraft, changed: ChangedNames) -> None:
+    """Rename or delete the items of `device_rules` with their devices, and join the items that have
+    come to mean the same device. Rules that were made for an address outlive a name."""
+    if not changed.has_devices or is_in_file(draft.change.settings, DEVICES):
+        return
+    if not (before := draft.json_value(DEVICE_RULES)):
+        return
+    old = Devices(read_shared(DEVICES, draft.change.snapshot.setting(DEVICES)))
+    new, renames = Devices(draft.value(DEVICES)), changed.gone[NameKind.DEVICE]
+    items: dict[str, dict[str, Any]] = {}
+    for item in before:
+        reference = item["device"]
+        if not new.named(reference) and (former := old.named(reference)):
+            heir = renames.get(former.name.lower(), former.name)
+            if heir is None and old.with_name(reference):
+                draft.warn(READ_SETTINGS, f"the rules of {former.name} are deleted with the device")
+                continue
+            reference = heir or reference
+        device = new.named(reference)
+        joined = items.setdefault(device.name if device else reference, {"device": reference})
+        join_rules(joined, item)
+    if (after := list(items.values())) != before:
+        draft.put_setting(DEVICE_RULES, after)
 
 
 @rewrite

@@ -6,7 +6,7 @@ version of their tenure is restored. Rules that were written after the deletion 
 rules of the account that makes the change.
 """
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import cache, cached_property, partial
 from typing import Final
@@ -33,20 +33,80 @@ from dns_node.dns.zone.apex import candidate_apex
 from dns_node.features.references.changed_names import find_changed_names
 from dns_node.features.references.draft import ReferenceDraft
 from dns_node.features.references.rule_holders import Holder, HolderKind, RuleHolders, stored_rules
-from dns_node.features.references.zone_grants import named_zones, split_grants
-from dns_node.service.access.rules import Rule, known_rules
+from dns_node.service.access.rules import Rule, known_rules, plain_pattern, split_clauses
 from dns_node.service.changes.domain_guard import find_named
 from dns_node.service.changes.validation import PendingChange, only_for, rewrite
 from dns_node.service.requests.request import Edits
 from dns_node.service.signing.former_keys import exchange_keys
 from dns_node.store.history import parse_outline
 from dns_node.store.past_zone import search_deleted_zones
-from dns_node.store.rows import OF_PROVIDER, DeadZone
+from dns_node.store.rows import OF_PROVIDER, DeadZone, StoreSnapshot
 from dns_node.store.setting_entries import access_name
+from dns_node.wire.names import ParseError, ancestors, parse_name
 from dns_node.wire.rrset import WireName
 
 _FILES: Final = "file"
 """The interface of the changes that follow from `zone_files`."""
+
+
+def named_zones(snapshot: StoreSnapshot, rule: Rule) -> Iterator[WireName]:
+    """Yield the zones, present or not, that *rule* grants by their name or by names in them.
+
+    A pattern for zones is meant for future zones too, so it does not count. Neither do the rights
+    to send NOTIFY and to change keys, which give no access to records.
+    """
+    if rule.is_denial or rule.verbs <= {"notify", "keys"}:
+        return
+    yield from filter(None, (_parse(zone) for zone in rule.zones if "*" not in zone))
+    for apex in (apex for name in rule.names for apex in _possible_zones(snapshot, name)):
+        if not rule.zones or any(matches(each, plain(apex)) for each in rule.zones):
+            yield apex
+
+
+def _possible_zones(snapshot: StoreSnapshot, name: str) -> Iterator[WireName]:
+    """Yield the domains above all names that match the pattern *name*, up to their present zone."""
+    _, star, end = plain_pattern(name).rpartition("*")
+    domain = _parse(end.partition(".")[2] if star else end)
+    for apex in ancestors(domain) if domain else ():
+        yield apex
+        if snapshot.zone(apex):
+            return
+
+
+def _parse(text: str) -> WireName | None:
+    try:
+        return parse_name(text) if text else None
+    except ParseError:
+        return None
+
+
+def split_grants(
+    snapshot: StoreSnapshot, texts: Sequence[str], apex: WireName, is_kept: Callable[[Rule], bool]
+) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    """Return the rules *texts* without their grants for the zone at *apex*, and these grants as
+    rules of their own. Denials stay as they are, and so do the rules that pass *is_kept*."""
+    rest: list[str] = []
+    grants: list[str] = []
+    for text in texts:
+        rule = next(iter(known_rules((text,))), None)
+        if rule is None or apex not in named_zones(snapshot, rule) or is_kept(rule):
+            rest.append(text)
+            continue
+        clauses, _ = split_clauses(text)
+        own = {
+            "on": [each for each in clauses.get("on", ()) if plain_pattern(each) == plain(apex)],
+            "names": [each for each in rule.names if apex in _possible_zones(snapshot, each)],
+        }
+        own = {clause: words for clause, words in own.items() if words}
+        others = {c: [word for word in clauses[c] if word not in own[c]] for c in own}
+        if all(others.values()):  # An empty clause would mean no restriction.
+            rest.append(_compose(clauses | others))
+        grants.append(_compose(clauses | ({"on": own["on"]} if "on" in own else own)))
+    return tuple(rest), tuple(grants)
+
+
+def _compose(clauses: dict[str, list[str]]) -> str:
+    return " ".join(f"{clause} {', '.join(words)}" for clause, words in clauses.items())
 
 
 class _Revoked(msgspec.Struct, array_like=True):

@@ -5,22 +5,27 @@ among names that share an address. A small change looks only at the addresses th
 """
 
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from enum import IntEnum
 from itertools import chain
-from typing import Final
+from typing import Final, NamedTuple
 
 import msgspec
 
+from dns_node.cluster.operations.command import Operation
+from dns_node.cluster.operations.derived_marks import source_in, with_source
 from dns_node.cluster.operations.effects import Effects, ZoneChange
+from dns_node.cluster.operations.key_values import DeleteKey, PutKey
+from dns_node.cluster.operations.note_keys import record_key
+from dns_node.cluster.operations.overlays import Hide, InView
+from dns_node.cluster.operations.records import Remove
 from dns_node.config.schema import Settings
 from dns_node.dns.answer.visibility import effective_visibility
-from dns_node.dns.zone.differences import HIDDEN
+from dns_node.dns.zone.differences import HIDDEN, hidden_types
 from dns_node.dns.zone.node_row import owner_key
 from dns_node.dns.zone.owner import is_secondary
 from dns_node.dns.zone.pool_choices import POOL
 from dns_node.features.reverse.grants import AddressGrants
-from dns_node.features.reverse.hiding import Hiding, plan_hiding
 from dns_node.features.reverse.hosts import Hosts, addresses_in, audiences
 from dns_node.features.reverse.marks import marked_name
 from dns_node.features.reverse.names import address_of, is_reverse
@@ -31,7 +36,7 @@ from dns_node.service.changes.derivation import NotQuickError
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.wire.names import ancestors
 from dns_node.wire.rrset import Node, WireName
-from dns_node.wire.rrtypes import AAAA, ALIAS, CNAME, DNAME, DNSKEY, NS, PTR, A
+from dns_node.wire.rrtypes import AAAA, ALIAS, ANY, CNAME, DNAME, DNSKEY, NS, PTR, A
 
 QUICK_ADDRESSES_MAX: Final = 32
 QUICK_NAMES_MAX: Final = 5000
@@ -41,6 +46,51 @@ _OF_HOSTS: Final = (A, AAAA, ALIAS, CNAME, HIDDEN, POOL)
 """The types that decide whether the addresses at a name get PTR records."""
 _STRUCTURAL: Final = (NS, CNAME, DNAME, DNSKEY)
 """The types in a reverse zone that decide where PTR records go, and whether they can."""
+
+
+# Hides a PTR record from the views from which its name is hidden. The view's note on the record has
+# the mark of derived records, so what a user has hidden stays so.
+class Hiding(NamedTuple):
+    """The *operations* that hide the PTR record at *place* from one view or, unless *is_hidden*,
+    show it again."""
+
+    place: Place
+    is_hidden: bool
+    operations: tuple[Operation, ...]
+
+
+def plan_hiding(
+    store: StoreAfter, place: Place, now: Contents, name: WireName | None, views: Collection[str]
+) -> Iterator[Hiding]:
+    """Yield the changes after which the record at *place*, which is to follow *name*, is hidden
+    from exactly these *views*."""
+    header = store.zone(place.apex)
+    overlays = store.overlays(place.apex, header) if header else {}
+    if not (views or overlays):
+        return
+    for view in sorted({*views, *overlays}):
+        if (key := record_key(place.apex, place.owner, PTR, view)) is None:
+            continue
+        own = store.node(overlays[view], place.owner) if view in overlays else {}
+        note, hidden = store.value(key), hidden_types(own)
+        marked = source_in(key, note)
+        if view in views and not (PTR in own or CNAME in own or ANY in hidden):
+            if PTR not in hidden:
+                hide = Hide(view, place.owner, PTR, place.apex)
+                yield Hiding(place, True, (hide, _mark(key, note, name)))
+            elif marked not in (None, name):
+                yield Hiding(place, True, (_mark(key, note, name),))
+        elif marked:
+            # A record that has become an ordinary one must not reveal its name.
+            is_released = marked in now.names and marked != now.marked
+            show = InView(view, Remove(place.owner, PTR, zone=place.apex))
+            edits = (show,) if PTR in hidden and PTR not in own and not is_released else ()
+            yield Hiding(place, False, (*edits, _mark(key, note, None)))
+
+
+def _mark(key: str, note: str | None, name: WireName | None) -> Operation:
+    value = with_source(key, note, name)
+    return DeleteKey(key) if value is None else PutKey(key, value)
 
 
 class Rank(IntEnum):

@@ -1,5 +1,8 @@
 """Manages the exchange process, which talks to other DNS servers."""
 
+import logging
+import socket
+from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from functools import partial
 from math import inf
@@ -17,7 +20,6 @@ from dns_node.control.worker_control import FollowExchange
 from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.features.accounts.tsig_keys import open_key, tsig_accounts
 from dns_node.features.kerberos.service import KerberosService
-from dns_node.features.transfers.catch_ups import LimitedCatchUps
 from dns_node.features.transfers.exchange_socket import ExchangeSocket
 from dns_node.features.transfers.forwarded_updates import UPDATING, ForwardedUpdates
 from dns_node.features.transfers.notify import NotifiedServers, allows_transfers
@@ -44,7 +46,7 @@ from dns_node.features.transfers.processes.exchange_control import (
     UpdateBatch,
     UpdateResult,
 )
-from dns_node.features.transfers.processes.messages import SOCKET
+from dns_node.features.transfers.processes.messages import BACKLOG, CATCH_UP_SOCKET, END, SOCKET
 from dns_node.features.transfers.secondary_entries import entries_in_file
 from dns_node.features.transfers.secondary_serials import SecondarySerials
 from dns_node.service.alarms import AlarmKind, Place, Subject, Urgency, alarm_check
@@ -55,6 +57,8 @@ from dns_node.service.scheduler import task
 from dns_node.service.status import NodeStatus, reports
 from dns_node.service.workers import Workers
 from dns_node.system.typed_messages import parse_message
+from dns_node.transports.catch_up_queue import CatchUpQueue
+from dns_node.transports.relaying import CaughtUp
 from dns_node.wire.codes import NOERROR, SERVFAIL
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import WireName
@@ -68,6 +72,59 @@ LINGER_S: Final = 2.0
 """Time for which the process outlasts the last key or rule, to refuse the updates in progress."""
 
 _MODULE: Final = "dns_node.features.transfers.processes.process"
+INTERVAL_S: Final = 0.05
+"""Minimum average time between two catch-ups."""
+BURST: Final = 20
+"""Number of catch-ups that need not wait after a quiet time."""
+
+_log = logging.getLogger("dns_node.exchange")
+
+
+class LimitedCatchUps:
+    """Runs *catch_up*, which returns whether it has succeeded, at a limited rate. Requests come
+    through `queue`, and from workers through a socket in *data_directory*."""
+
+    def __init__(
+        self, reactor: Any, data_directory: Path, catch_up: Callable[[], Coroutine[Any, Any, bool]]
+    ):
+        self._reactor, self._catch_up = reactor, catch_up
+        self._socket = ExchangeSocket(reactor, data_directory / CATCH_UP_SOCKET, self._accept)
+        self._due_s = -inf
+        self.queue = CatchUpQueue(self._schedule, BACKLOG)
+
+    def listen(self) -> None:
+        """Let workers connect."""
+        try:
+            self._socket.open()
+        except OSError as error:
+            _log.warning("workers will refuse updates without catching up: %s", error)
+        else:
+            self._socket.watch()
+
+    def stop(self) -> None:
+        """Remove the socket."""
+        with suppress(OSError):
+            self._socket.remove()
+
+    def _accept(self) -> None:
+        with suppress(OSError):
+            while True:
+                self.queue.hold(partial(_reply, self._socket.accept()))
+        self._reactor.callLater(INTERVAL_S, self._socket.watch)
+
+    def _schedule(self, done: CaughtUp) -> None:
+        async def run() -> None:
+            done(await self._catch_up())
+
+        now_s = self._reactor.seconds()
+        self._due_s = max(self._due_s, now_s - BURST * INTERVAL_S) + INTERVAL_S
+        self._reactor.callLater(max(self._due_s - now_s, 0), lambda: ensureDeferred(run()))
+
+
+def _reply(connection: socket.socket, is_current: bool) -> None:
+    with connection, suppress(OSError):
+        if is_current:
+            connection.send(END)
 
 
 class TransferServer:

@@ -6,11 +6,16 @@ its plugin *auto*.
 
 import subprocess
 from collections.abc import Iterable, Mapping, Sequence
+from itertools import batched
 from pathlib import Path
 from typing import Final
 
+import dns.exception
+import dns.flags
+import dns.message
+import dns.rdatatype
+
 from dns_node.config.backends_section import BackendSection, port_of
-from dns_node.integrations.backends.served_serials import ask_serials
 from dns_node.integrations.backends.software import (
     SOFTWARE,
     Version,
@@ -21,7 +26,8 @@ from dns_node.integrations.backends.target import Inspection, Target, TargetErro
 from dns_node.integrations.backends.zone_copy import ZoneCopy
 from dns_node.integrations.backends.zone_directory import ZoneDirectory
 from dns_node.system.world import World
-from dns_node.transports.source_addresses import Sources
+from dns_node.transports.dns_client import Endpoint, ask_udp, resolve_address
+from dns_node.transports.source_addresses import Sources, bind_address
 
 COMMAND_S: Final = 60
 ZONES_PER_S: Final = 100
@@ -31,6 +37,62 @@ per `RECORDS_PER_S` records."""
 RELOADED_ONE_BY_ONE: Final = 20
 """Maximum number of zones to reload individually; for more, one command reloads all zones."""
 POLL_S: Final = 0.05
+ASKED_AT_ONCE: Final = 50
+ANSWER_S: Final = 1.0
+
+
+def ask_serials(
+    host: str,
+    port: int,
+    zones: Iterable[str],
+    sources: Sources | None = None,
+    *,
+    world: World,
+) -> dict[str, int | None]:
+    """Return the serials of *zones* by name, with None for a zone for which the server is not
+    authoritative. Zones without an answer within a second are left out. The source addresses in
+    *sources* are tried in order until the server returns a serial. Raises OSError."""
+    sources, names = sources or Sources(), list(zones)
+    server = resolve_address(host, port)
+    peer = server[0].partition("%")[0]
+    found: dict[str, int | None] = {}
+    for source in sources.candidates(peer):
+        local = bind_address(source, peer)
+        for batch in batched(names, ASKED_AT_ONCE):
+            found |= _ask(server, local, batch, world)
+        if any(serial is not None for serial in found.values()):
+            sources.note_success(peer, source)
+            break
+    return found
+
+
+def _ask(
+    server: Endpoint, source: Endpoint, zones: Sequence[str], world: World
+) -> Mapping[str, int | None]:
+    queries = [
+        dns.message.make_query(zone, dns.rdatatype.SOA, id=world.rng.getrandbits(16), flags=0)
+        for zone in zones
+    ]
+    replies = ask_udp(
+        server, [query.to_wire() for query in queries], ANSWER_S, source=source, world=world
+    )
+    found = {}
+    for index, octets in replies.items():
+        try:
+            reply = dns.message.from_wire(octets, ignore_trailing=True)
+        except dns.exception.DNSException, ValueError:
+            continue
+        if queries[index].is_response(reply):
+            found[zones[index]] = _serial_in(reply)
+    return found
+
+
+def _serial_in(reply: dns.message.Message) -> int | None:
+    if reply.flags & dns.flags.AA:
+        for rrset in reply.answer:
+            if rrset.rdtype == dns.rdatatype.SOA and rrset.name == reply.question[0].name:
+                return int(rrset[0].serial)
+    return None
 
 
 class ZoneFileServer(Target):

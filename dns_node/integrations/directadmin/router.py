@@ -21,9 +21,19 @@ from dns_node.cluster.operations.conditions import ZoneIs
 from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.diagnostics.errors import DnsNodeError, StoreError
+from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.printable import printable
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.dns.zone.owner import DIRECTADMIN, Panel, describe_owner, owner_of, owner_prefix
+from dns_node.dns.zone.apex import public_suffix
+from dns_node.dns.zone.owner import (
+    DIRECTADMIN,
+    Panel,
+    describe_owner,
+    describe_owner_of,
+    owner_of,
+    owner_prefix,
+)
+from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.features.accounts.accounts import find_actor
 from dns_node.features.accounts.logins import LoginRefusal, Logins
 from dns_node.features.accounts.session_cookies import refuse_other_sites
@@ -31,7 +41,6 @@ from dns_node.features.alarms.refused_changes import RefusedChanges, refusal_key
 from dns_node.features.zone_files.load_run import ZonePush
 from dns_node.features.zone_files.managed_files import ManagedFiles, guard_owner
 from dns_node.integrations.directadmin import replies
-from dns_node.integrations.directadmin.new_zones import rejection_reason
 from dns_node.integrations.directadmin.requests import (
     CheckLogin,
     DeleteZones,
@@ -54,7 +63,9 @@ from dns_node.service.requests.request import Actor, Edits, Options
 from dns_node.system.threads import run_in_pool
 from dns_node.transports.clients import LOOPBACK
 from dns_node.wire.account_names import account_name
+from dns_node.wire.names import ancestors, labels, name_text, parent
 from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import NS
 
 TIMEOUT_S: Final = 20.0
 """Time limit for retrying a change while there is no leader. DirectAdmin itself never retries."""
@@ -76,6 +87,40 @@ Change = Callable[[Versions, bool], Awaitable[Answer]]
 locks were acquired (None: no such zone), and whether this attempt is a retry."""
 
 _log = logging.getLogger("dns_node.directadmin")
+
+
+# Decides whether a DirectAdmin server may create a zone. A new zone takes over all names at and
+# below its apex from the enclosing zone. The enclosing zone must therefore delegate it, unless the
+# same account owns both zones.
+def rejection_reason(snapshot: ZoneSnapshot, apex: WireName, account: str) -> str | Message:
+    """Return the reason why a DirectAdmin server logged in as *account* may not create a zone at
+    *apex*, or '' if it may."""
+    name = name_text(apex)
+    plain = name.removesuffix(".")
+    if len(labels(apex)) < 2 or public_suffix(plain) == plain:
+        return (
+            f"{name} is a public suffix: a zone for it would hide other people's domains; if that "
+            "is meant, load its zone file on the console: LOAD FILE force"
+        )
+    above = snapshot.enclosing_zone(parent(apex))
+    if above is None:
+        return ""
+    top, header = above
+    owner = owner_of(header)
+    if isinstance(owner, Panel) and owner.account == account:
+        return ""
+    for cut in ancestors(apex):
+        if cut == top:
+            break
+        if NS in (snapshot.node(header.zone_id, cut) or {}):
+            return ""
+    return Message.quoting(
+        "{name:public} is a name in {zone:public}, which belongs to {source:sender}; "
+        "add NS records for {name:public} there first",
+        name=name,
+        zone=name_text(top),
+        source=describe_owner_of(top, owner),
+    )
 
 
 class PanelRouter:

@@ -5,24 +5,27 @@ for a failure goes to the log, and into an alarm.
 """
 
 import re
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
 from ipaddress import IPv6Network
+from itertools import islice, takewhile
 from typing import Final
 
 import msgspec
 from msgspec.structs import replace
 
+from dns_node.cluster.operations.conditions import RRsetIs
 from dns_node.cluster.operations.needs import Need, plain
 from dns_node.cluster.operations.records import Replace
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.accounts.logins import Logins
 from dns_node.features.alarms.refused_changes import RefusedChanges, refusal_key
-from dns_node.integrations.dyndns.old_prefix import renumbering_reason
+from dns_node.features.pools.stored import find_obstacle
+from dns_node.integrations.dyndns.old_prefix import Site, find_old_prefixes, renumbering_reason
 from dns_node.integrations.dyndns.parameters import INTERFACE, Address, DynDnsError, Parameters
-from dns_node.integrations.dyndns.prefixes import plan_renumbering
 from dns_node.interfaces.http.router import HttpReply, HttpRequest, Router
 from dns_node.service.actions.endpoint import Call, Endpoint
 from dns_node.service.actions.errors import ActionError
@@ -32,8 +35,8 @@ from dns_node.service.reports.answer import Answer, Done, Refused, Unknown
 from dns_node.service.requests.request import Edits, Options
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.transports.clients import FORWARDING_FIELDS, UNKNOWN, parse_proxies
-from dns_node.wire.names import ParseError, name_text, parse_name
-from dns_node.wire.rrset import WireName
+from dns_node.wire.names import ParseError, is_subdomain, name_text, parse_name
+from dns_node.wire.rrset import Node, WireName
 from dns_node.wire.rrtypes import AAAA, A
 
 NEW_TTL_S: Final = 60
@@ -50,6 +53,54 @@ _ERROR_STATUSES: Final = {
 }
 """The HTTP status of each failure, if `http.dyndns_error_status` is on."""
 _CHALLENGE: Final = (("WWW-Authenticate", 'Basic realm="dyndns2"'),)
+NAMES_MAX: Final = 1000
+"""Maximum number of names below the name of a router."""
+
+
+def plan_renumbering(
+    snapshot: LmdbSnapshot,
+    zone: tuple[WireName, ZoneHeader],
+    router: WireName,
+    prefix: IPv6Network,
+    may_move: Callable[[WireName], bool],
+) -> Edits:
+    """Return the edits that move the hosts at and below the name *router* into *prefix*, as far as
+    *may_move* allows. Raises DynDnsError if it is unclear which hosts are behind the router."""
+    apex, header = zone
+    hosts = {owner: node for owner, node in _find_hosts(snapshot, zone, router) if may_move(owner)}
+    site = Site(apex, router, snapshot.node(header.zone_id, router) or {}, prefix, hosts)
+    networks = find_old_prefixes(snapshot, site) | {prefix}
+    operations = []
+    conditions = []
+    for owner, node in hosts.items():
+        rrset = node[AAAA]
+        old = {rdata for rdata in rrset.rdatas if site.network_of(rdata) in networks}
+        if not old:
+            continue
+        rdatas = (set(rrset.rdatas) - old) | {prefix[site.host_part(each)].packed for each in old}
+        edit = Replace.of(rrset.spelled_owner or owner, AAAA, rrset.ttl_s, sorted(rdatas))
+        operations.append(edit.in_zone(apex))
+        conditions.append(RRsetIs(apex, owner, AAAA, rrset))
+    return Edits(tuple(operations), tuple(conditions))
+
+
+def _find_hosts(
+    snapshot: LmdbSnapshot, zone: tuple[WireName, ZoneHeader], router: WireName
+) -> Iterator[tuple[WireName, Node]]:
+    """Yield the nodes with AAAA records at and below *router*, except pools, ALIAS records and
+    delegations. Raises DynDnsError if there are too many names."""
+    apex, header = zone
+    following = islice(snapshot.walk(header.zone_id, router), NAMES_MAX + 1)
+    nodes = dict(takewhile(lambda each: is_subdomain(each[0], router), following))
+    if len(nodes) > NAMES_MAX:
+        why = f"A prefix applies to at most {NAMES_MAX} names, and {name_text(router)} has more."
+        raise DynDnsError("numhost", why)
+    nodes[router] = snapshot.node(header.zone_id, router) or {}
+    pools = header.overlay(POOLS)
+    for owner, node in nodes.items():
+        has_pool = pools is not None and snapshot.node(pools.zone_id, owner)
+        if AAAA in node and not has_pool and not find_obstacle(snapshot, apex, header, owner):
+            yield owner, node
 
 
 class DynDnsRouter:

@@ -1,6 +1,8 @@
 """Runs one import of many zones into the running node, and collects its results."""
 
-from collections.abc import Iterable, Iterator, Sequence
+import io
+import json
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import batched
 from typing import Final
@@ -10,6 +12,7 @@ from dns_node.config.address import Address
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import counted
 from dns_node.dns.zone.contents import ZoneContents
+from dns_node.dns.zone.nsec_chain import OF_SIGNER
 from dns_node.dns.zone.signed import is_signed
 from dns_node.integrations.importing.disabled_records import import_disabled
 from dns_node.integrations.importing.groups import Group, find_groups
@@ -23,7 +26,6 @@ from dns_node.integrations.importing.import_state import (
 from dns_node.integrations.importing.model.configuration import ConfiguredZone
 from dns_node.integrations.importing.model.differences import is_harmful
 from dns_node.integrations.importing.node_client import Loaded, RunningNode
-from dns_node.integrations.importing.notes import import_notes
 from dns_node.integrations.importing.overlay_import import Overlays
 from dns_node.integrations.importing.printed import in_groups
 from dns_node.integrations.importing.report import ImportFile
@@ -36,7 +38,6 @@ from dns_node.integrations.importing.signed_zones import (
     without_signatures,
 )
 from dns_node.integrations.importing.source import Source
-from dns_node.integrations.importing.transferred_view import find_inner_name
 from dns_node.integrations.importing.verify.comparison import find_signed
 from dns_node.integrations.importing.view_import import ViewsSetting
 from dns_node.integrations.importing.views_setting import Listing
@@ -48,16 +49,69 @@ from dns_node.integrations.importing.zone_plan import (
     read_zone,
     splits_of,
 )
+from dns_node.interfaces.console.ctl import ask_node
 from dns_node.service.actions.replies import describe_extent
 from dns_node.service.reports.extent import Extent
 from dns_node.system.privileges import acting_as
-from dns_node.wire.names import ancestors, name_text
+from dns_node.wire.names import ancestors, name_text, parse_name
+from dns_node.wire.rdata import parse_rdata
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import DNSKEY, NSEC3PARAM
+from dns_node.wire.rrtypes import DNSKEY, NSEC3PARAM, SOA
 
 AT_ONCE: Final = 500
 """Number of zones loaded into the node per batch."""
 READERS: Final = 8
+BATCH_OCTETS: Final = 50_000
+
+
+# Tells whether a transfer holds the public view of a zone. The old server chooses the view.
+def find_inner_name(node: RunningNode, contents: ZoneContents, last: RememberedZone) -> str | None:
+    """Return a name at which both the transferred *contents* and a view of the *last* import differ
+    from the base zone in *node*, or None if there is none."""
+    names = sorted({name for digests in last.views.values() for name in digests})
+    if not names:
+        return None
+    zone = name_text(contents.origin)
+    base = node.record_texts(zone) if zone in node.zone_names() else {}
+    for name in names:
+        owner = parse_name(name)
+        here, there = base.get(owner, {}), contents.nodes.get(owner, {})
+        for rrtype in {*here, *there} - {SOA, *OF_SIGNER}:
+            rdatas = {parse_rdata(rrtype, text) for text in here.get(rrtype, ())}
+            if rdatas != set(there[rrtype].rdatas if rrtype in there else ()):
+                return name
+    return None
+
+
+def import_notes(node: RunningNode, notes: Mapping[str, str]) -> Iterator[str]:
+    """Store *notes*, which are given by their keys, on *node*. Yield the warnings."""
+    for batch in () if node.is_dry_run else _batches(notes):
+        said = io.StringIO()
+        with acting_as(node.user):
+            status = ask_node(
+                node.data_dir,
+                {"notes": batch, "replace": node.is_replacing},
+                said,
+                world=node.world,
+            )
+        if status:
+            why = " ".join(said.getvalue().split())
+            yield f"some accounts and kinds of zones, or details of comments, are left out: {why}"
+        else:
+            yield from said.getvalue().splitlines()
+
+
+def _batches(notes: Mapping[str, str]) -> Iterator[dict[str, str]]:
+    batch: dict[str, str] = {}
+    size_octets = 0
+    for key, value in notes.items():
+        batch[key] = value
+        size_octets += len(json.dumps((key, value)))
+        if size_octets >= BATCH_OCTETS:
+            yield batch
+            batch, size_octets = {}, 0
+    if batch:
+        yield batch
 
 
 @dataclass(slots=True)

@@ -9,7 +9,7 @@ from dataclasses import replace
 from dns_node.config.secondary_list import SECONDARIES
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Message, warning_line
-from dns_node.diagnostics.printable import to_copy
+from dns_node.diagnostics.printable import counted, to_copy
 from dns_node.integrations.importing.checklist import (
     Checklist,
     LostRight,
@@ -34,6 +34,7 @@ from dns_node.integrations.importing.model.differences import (
     gap_of,
     is_harmful,
 )
+from dns_node.integrations.importing.node_client import RunningNode
 from dns_node.integrations.importing.printed import in_groups
 from dns_node.integrations.importing.report import ImportSection
 from dns_node.integrations.importing.resolver_import import QUERY, RECURSION, ResolverImport
@@ -45,12 +46,37 @@ from dns_node.integrations.importing.rights import (
 )
 from dns_node.integrations.importing.route_sets import Sets, group_routes
 from dns_node.integrations.importing.secondaries import list_secondaries, with_others
-from dns_node.integrations.importing.set_import import import_sets
 from dns_node.integrations.importing.setting_gaps import addresses_of, check_suggestions
 from dns_node.integrations.importing.settings import in_file, with_valid_settings
 from dns_node.integrations.importing.verify.comparison import find_signed
 from dns_node.system.privileges import acting_as
 from dns_node.wire.names import name_text
+
+
+def import_sets(node: RunningNode, source: str, sets: Sets) -> list[str]:
+    """Apply what has changed in the *sets* of *source* since its last import, and return the lines
+    for the report. Edits in the cluster stay, except with --replace. Raises InputError."""
+    with acting_as(node.user):
+        remembered = read_remembered(node.data_dir)
+    last, lines = remembered.domain_sets.get(source, {}), []
+    for name in {**sets, **last}:
+        wanted, known = set(sets.get(name, ())), set(last.get(name, ()))
+        present = set(node.set_domains(name))
+        added = wanted - present - (set() if node.is_replacing else known)
+        removed = (known - wanted) & present
+        for verb, outcome, domains in (
+            ("include", "added", added),
+            ("exclude", "removed", removed),
+        ):
+            if domains:
+                node.edit_set(verb, name, sorted(domains))
+                outcome = f"would be {outcome}" if node.is_dry_run else outcome
+                lines.append(f"Domain set {name}: {counted(len(domains), 'domain')} {outcome}.")
+    if sets != last and not node.is_dry_run:
+        remembered.domain_sets[source] = dict(sets)
+        with acting_as(node.user):
+            save_remembered(node.data_dir, remembered)
+    return lines
 
 
 def import_all(

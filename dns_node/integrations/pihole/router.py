@@ -4,21 +4,24 @@ A request with a session runs as if it had the session's token, so the token's v
 are checked each time. No request waits for a majority before its action runs.
 """
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from functools import partial
 from math import ceil
-from typing import Any, Final
+from random import Random
+from typing import Any, Final, NamedTuple
 from urllib.parse import parse_qsl
 
 import msgspec
+from cachetools import TTLCache
 from msgspec.structs import replace
 
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.features.accounts.accounts import SECRET_OCTETS, hash_of
+from dns_node.features.accounts.login_limits import network_of
 from dns_node.features.accounts.logins import Logins
 from dns_node.features.statistics.actions import StatisticsActions
 from dns_node.integrations.pihole import blocking
 from dns_node.integrations.pihole.figures import Figures
-from dns_node.integrations.pihole.sessions import VALIDITY_S, Sessions
 from dns_node.interfaces.http.json_body import parse_body
 from dns_node.interfaces.http.router import HttpReply, HttpRequest, Router
 from dns_node.interfaces.refusal_statuses import STATUSES
@@ -46,6 +49,46 @@ _PREFLIGHT: Final = (
     ("Access-Control-Allow-Methods", "GET, POST, DELETE"),
     ("Access-Control-Allow-Headers", "Content-Type, X-FTL-SID, X-FTL-CSRF, sid"),
 )
+VALIDITY_S: Final = 300
+"""The lifetime that clients are told. After a restart of the node, Homepage keeps sending its lost
+session id for this long."""
+GRACE_S: Final = 30
+"""Added to the lifetime, because clients count it from the arrival of the reply."""
+SESSIONS_MAX: Final = 1000
+TOKEN_SESSIONS_MAX: Final = 50
+"""Dashy logs in at every refresh and never logs out, which must not end the sessions of others."""
+
+
+class _Session(NamedTuple):
+    token: str
+    network: str
+
+
+class Sessions:
+    """The open sessions, in this node's memory only. *seconds* is a monotonic clock."""
+
+    def __init__(self, seconds: Callable[[], float], rng: Random):
+        self._rng = rng
+        self._open: TTLCache[str, _Session] = TTLCache(SESSIONS_MAX, VALIDITY_S + GRACE_S, seconds)
+        """By the hash of the session id, the oldest first."""
+
+    def begin(self, token: str, address: str) -> str:
+        """Return the id of a new session that stands for *token* in requests from *address*."""
+        own = [key for key, session in self._open.items() if session.token == token]
+        if len(own) >= TOKEN_SESSIONS_MAX:
+            self._open.pop(own[0], None)
+        sid = self._rng.randbytes(SECRET_OCTETS).hex()
+        self._open[hash_of(sid)] = _Session(token, network_of(address))
+        return sid
+
+    def token_of(self, sid: str, address: str) -> str:
+        """Return the token of the session *sid*; '' unless it is open for *address*."""
+        session = self._open.get(hash_of(sid))
+        return session.token if session and session.network == network_of(address) else ""
+
+    def end(self, sid: str) -> None:
+        """End the session *sid*, if it is open."""
+        self._open.pop(hash_of(sid), None)
 
 
 class Login(msgspec.Struct):

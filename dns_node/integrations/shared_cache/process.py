@@ -17,6 +17,7 @@ import socket
 import sys
 from collections import deque
 from collections.abc import Iterable
+from dataclasses import dataclass
 from itertools import islice
 from typing import Any, Final
 
@@ -25,7 +26,6 @@ from redis.asyncio.sentinel import MasterNotFoundError
 
 from dns_node.config.shared_cache_section import SharedCacheSection
 from dns_node.diagnostics import logs
-from dns_node.integrations.shared_cache.breaker import Breaker
 from dns_node.integrations.shared_cache.control import CacheReport, ClusterState
 from dns_node.integrations.shared_cache.redis_store import FAILURES, RedisStore
 from dns_node.integrations.shared_cache.seal import PREFIX, Seal
@@ -64,6 +64,29 @@ Entry = tuple[bytes, RRsetEntry]
 """(group id, cache entry). Workers with the same resolver settings form a group."""
 
 _log = logging.getLogger("dns_node.shared_cache")
+FAILURES_MAX: Final = 5
+"""Number of consecutive failures after which Redis is no longer used."""
+
+PROBES: Final = 3
+"""Number of consecutive successful probes after which Redis is used again."""
+
+
+@dataclass(slots=True)
+class Breaker:
+    """A circuit breaker; *is_on* means that Redis is used. It starts off, until the probes
+    succeed."""
+
+    is_on: bool = False
+    _in_row: int = 0
+    """Consecutive failures while on, or consecutive successful probes while off."""
+
+    def note(self, is_good: bool) -> bool:
+        """Record the outcome of a lookup or probe; return whether `is_on` has changed."""
+        self._in_row = self._in_row + 1 if is_good != self.is_on else 0
+        if self._in_row < (FAILURES_MAX if self.is_on else PROBES):
+            return False
+        self.is_on, self._in_row = not self.is_on, 0
+        return True
 
 
 class SharedCache:

@@ -1,15 +1,16 @@
 """The HTTP listener: accepts requests on ``http_loc`` and passes them to the router."""
 
-from collections.abc import AsyncGenerator, Callable, Mapping
+import logging
+from collections.abc import AsyncGenerator, Callable, Coroutine, Mapping
 from functools import lru_cache
 from typing import Any, Final, Protocol
 
 from twisted.internet.defer import ensureDeferred
+from twisted.python.failure import Failure
 
 from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.interfaces.http.client_request import ClientRequest
 from dns_node.interfaces.http.connections import Connection, Connections
-from dns_node.interfaces.http.detached import run_detached
 from dns_node.interfaces.http.request_queue import RequestQueue
 from dns_node.interfaces.http.router import HttpReply, HttpRequest
 from dns_node.interfaces.http.tunnel import Tunnel
@@ -34,6 +35,29 @@ FIXED: Final = (
     ("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'"),
 )
 """Headers sent with every reply."""
+_log = logging.getLogger("dns_node.http")
+
+
+# Runs a fire-and-forget coroutine. `ensureDeferred` also provides a result, cancellation and a
+# separate context, which makes it five times slower. Every request would pay that cost.
+def run_detached(coroutine: Coroutine[Any, Any, None]) -> None:
+    """Run *coroutine*, which awaits Deferreds, to its end.  An exception is logged, not raised."""
+    _resume(None, coroutine)
+
+
+def _resume(result: Any, coroutine: Any) -> None:
+    try:
+        if isinstance(result, Failure):
+            awaited = result.throwExceptionIntoGenerator(coroutine)
+        else:
+            awaited = coroutine.send(result)
+    except StopIteration:
+        return
+    except Exception:
+        _log.exception("an HTTP request ended with an unexpected error")
+        return
+    # A Deferred is yielded only while it has no result, so this does not recurse.
+    awaited.addBoth(_resume, coroutine)
 
 
 class Answerer(Protocol):

@@ -4,12 +4,14 @@ import base64
 import binascii
 import dataclasses
 import functools
+import ipaddress
 import os
+import socket
 from collections.abc import AsyncGenerator, Iterable, Mapping, Sequence
 from contextlib import suppress
 from types import NoneType
 from typing import Any, BinaryIO, cast, get_args
-from urllib.parse import parse_qsl, unquote
+from urllib.parse import parse_qsl, unquote, urlsplit
 
 import msgspec
 from msgspec.structs import replace
@@ -20,7 +22,6 @@ from dns_node.features.accounts.accounts import find_account, find_actor, is_tok
 from dns_node.features.accounts.logins import Logins
 from dns_node.features.accounts.session_cookies import KEY_HEADER, find_secrets, refuse_other_sites
 from dns_node.interfaces.http import idempotency, jobs
-from dns_node.interfaces.http.host_name import check_host
 from dns_node.interfaces.http.json_body import parse_body
 from dns_node.interfaces.http.openapi import ONCE, STALE_HEADER, UPLOADED
 from dns_node.interfaces.http.searches import RequestLimiter
@@ -59,6 +60,27 @@ REFUSED = (Code.UNAUTHENTICATED, Code.FORBIDDEN, Code.RATE_LIMITED)
 OPTIMISTIC_OCTETS_MAX = 64 * 1024
 """A request with a larger body catches up first, because running it twice would take too long."""
 _encoder = msgspec.json.Encoder()
+
+
+# Checks the Host header to prevent DNS rebinding. A malicious web page can make its own name
+# resolve to a loopback address. A browser on this machine would then let the page read whatever the
+# node serves without a token.
+def check_host(header: str) -> None:
+    """Raise ActionError unless the Host *header* is empty, an IP address, localhost or the name of
+    this machine."""
+    try:
+        name = (urlsplit(f"//{header}").hostname or "").removesuffix(".")
+    except ValueError:
+        raise ActionError.of(Code.MALFORMED, "The Host header is malformed.") from None
+    own = socket.gethostname().lower()
+    if name in ("", "localhost", own, own.partition(".")[0]):
+        return
+    try:
+        ipaddress.ip_address(name)
+    except ValueError:
+        what = f'Requests to a loopback address can\'t use the host name "{name[:255]}".'
+        hint = "Use the address or localhost. If a proxy sent this, list it in http.proxies."
+        raise ActionError.of(Code.MISDIRECTED, what, hint) from None
 
 
 class HttpRequest(msgspec.Struct, frozen=True):

@@ -9,14 +9,15 @@ import os
 import signal
 import socket
 import sys
+from collections import deque
 from collections.abc import Iterable
 from functools import partial
-from typing import Any
+from math import inf
+from typing import Any, Final
 
 from dns_node.config.budget import FILES_WANTED
 from dns_node.diagnostics.logs import set_time_zone
 from dns_node.processes.supervisor import succession
-from dns_node.processes.supervisor.incidents import Incidents
 from dns_node.processes.supervisor.listener_sockets import ListenerSockets
 from dns_node.processes.supervisor.log import SupervisorLog
 from dns_node.processes.supervisor.preload import SharedCode
@@ -29,12 +30,57 @@ from dns_node.system import data_directory, out_of_memory, pipe, privileges, pro
 from dns_node.system.held_signals import RELOADING, STOPPING, hold_across_exec, read_signals
 from dns_node.system.launch import EXIT_CONFIGURATION, EXIT_REPAIRED, EXIT_RESTART, SupervisedNode
 from dns_node.system.memory_file import create_memory_file
+from dns_node.system.out_of_memory import OomKills
+from dns_node.system.process import exit_reason
 from dns_node.system.world import World
 
 __all__ = ["EXIT_CONFIGURATION", "SupervisedNode", "run"]
 
 _HANDLED = (*STOPPING, *RELOADING, signal.SIGCHLD, out_of_memory.REPORT)
 _TERMINAL_CLOSED = "its terminal was closed. To prevent that, start it with nohup or as a service"
+HOLD_S: Final = 300.0
+"""How long an incident is reported."""
+
+DEATHS_MIN: Final = 3
+DEATHS_WINDOW_S: Final = 600.0
+"""`DEATHS_MIN` deaths within this time are an incident."""
+
+
+# Remembers recent deaths of processes and shortages of memory, for the node's alarms. The
+# supervisor keeps them, because the node process may be the one that dies.
+class Incidents:
+    """The current incidents. The caller supplies the monotonic time."""
+
+    def __init__(self, oom_kills: OomKills):
+        self._oom_kills = oom_kills
+        self._deaths_s: deque[float] = deque([-inf] * DEATHS_MIN, maxlen=DEATHS_MIN)
+        self._latest: dict[str, tuple[str, float]] = {}
+        """The text and the time of the latest incident of each kind."""
+
+    def note_report(self, now_s: float) -> None:
+        """Note that a child has reported a lack of memory."""
+        self._latest["memory"] = "a process of this node ran out of memory", now_s
+
+    def note_death(self, name: str, returncode: int, now_s: float) -> str:
+        """Note the unexpected end of the process *name*, and return a description of it."""
+        text = f"{name} ended by {exit_reason(returncode)}"
+        if self._oom_kills.claim(returncode):
+            text = f"the kernel killed {name} for lack of memory"
+            self._latest["memory"] = text, now_s
+        self._deaths_s.append(now_s)
+        if now_s - self._deaths_s[0] <= DEATHS_WINDOW_S:
+            self._latest["deaths"] = text, now_s
+        return text
+
+    def forget_deaths(self) -> None:
+        """Count deaths anew, because their likely cause is gone."""
+        self._deaths_s.extend([-inf] * DEATHS_MIN)
+        self._latest.pop("deaths", None)
+
+    def current(self, now_s: float) -> dict[str, str]:
+        """Return the texts of the current incidents, by kind. Call this regularly."""
+        self._oom_kills.forget_old(now_s)
+        return {kind: text for kind, (text, at_s) in self._latest.items() if now_s < at_s + HOLD_S}
 
 
 def run(world: World, launch: SupervisedNode, files: PrivateFiles) -> int:

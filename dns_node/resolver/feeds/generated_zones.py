@@ -1,7 +1,9 @@
 """The policy zones that are made from settings: allowed and blocked names, bedtimes, the canary
 domains, and safe search."""
 
-from collections.abc import Iterable
+import io
+from collections import deque
+from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from itertools import filterfalse
 from typing import Final
@@ -15,18 +17,18 @@ from dns_node.resolver.feeds.name_entries import (
     current_entries,
     current_texts,
     deciding_entries,
+    parse_entry,
     texts_for,
     without_wildcard,
 )
-from dns_node.resolver.feeds.name_tables import name_table
 from dns_node.resolver.feeds.services import SERVICE_SUFFIX
 from dns_node.resolver.policy.list_rules import BLOCK, TTL_S, keys_for
 from dns_node.resolver.policy.name_lists import exempt, make_soa
 from dns_node.resolver.policy.rpz_match import PolicyZone
-from dns_node.resolver.policy.rpz_rules import Action, ActionKind, RuleKey
+from dns_node.resolver.policy.rpz_rules import Action, ActionKind, RuleKey, SkippedRules
 from dns_node.resolver.policy.rpz_table import Table
 from dns_node.resolver.policy.safe_search import safe_search_aliases
-from dns_node.resolver.policy.table_writer import make_table
+from dns_node.resolver.policy.table_writer import TableWriter, make_table
 from dns_node.wire.edns_codes import SYNTHESIZED
 from dns_node.wire.names import ROOT, ancestors, is_wildcard, name_text, parse_name
 from dns_node.wire.rrset import RRset, WireName
@@ -57,6 +59,60 @@ _DESCRIPTIONS: Final = {
     CANARY: "the setting canary_domains, which keeps browsers from bypassing the block lists",
     SAFE_SEARCH: "safe search",
 }
+KEPT_ENTRIES_MIN: Final = 64
+
+MakeRules = Callable[[list[WireName]], Iterable[tuple[RuleKey, Action]]]
+
+
+# Builds the rule tables for single names. A long list that has only grown keeps its table.
+class _GrowingTable:
+    """The `table` of the zone at *apex* for the entries `texts`."""
+
+    table: Table
+
+    def __init__(self, apex: WireName, exceptions: Sequence[WireName]):
+        self.source = apex, exceptions
+        self.texts: tuple[str, ...] = ()
+        self._rules: dict[RuleKey, Action] = {}
+        self._writer = TableWriter(apex, SkippedRules(), io.BytesIO())
+
+    def extend_to(self, texts: tuple[str, ...], make_rules: MakeRules) -> bool:
+        """Add the rules for the new entries at the end of *texts*. Return False, and change
+        nothing, if any existing rule would have to change."""
+        if texts[: len(self.texts)] != self.texts:
+            return False
+        rules = dict(make_rules([parse_entry(each).name for each in texts[len(self.texts) :]]))
+        if any(self._rules.get(key, action) != action for key, action in rules.items()):
+            return False
+        if new := [each for each in rules.items() if each[0] not in self._rules]:
+            self._writer.add(new)
+            target = io.BytesIO()
+            self._writer.finish(make_soa(1), target)
+            self.table = Table(target.getvalue())
+        self._rules |= rules
+        self.texts = texts
+        return True
+
+
+_recent: Final = deque[_GrowingTable](maxlen=8)
+
+
+def name_table(
+    apex: WireName,
+    texts: tuple[str, ...],
+    make_rules: MakeRules,
+    exceptions: Sequence[WireName] = (),
+) -> Table:
+    """Return the table for the entries *texts*, of which there must be at least one. *make_rules*
+    returns the rules for some of their names, and may depend only on *apex* and *exceptions*."""
+    for known in _recent:
+        if known.source == (apex, exceptions) and known.extend_to(texts, make_rules):
+            return known.table
+    new = _GrowingTable(apex, exceptions)
+    new.extend_to(texts, make_rules)
+    if len(texts) >= KEPT_ENTRIES_MIN:
+        _recent.appendleft(new)
+    return new.table
 
 
 def describe_zone(name: str) -> str | None:

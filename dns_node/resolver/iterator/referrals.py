@@ -10,7 +10,6 @@ from dns_node.resolver.iterator import priming
 from dns_node.resolver.iterator.addresses import usable_glue
 from dns_node.resolver.iterator.ask_zone import ask_zone
 from dns_node.resolver.iterator.handover import Descent
-from dns_node.resolver.iterator.qname_minimisation import next_name
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.iterator.server_search import Effort, ServerSearch
 from dns_node.resolver.iterator.upstream_filter import ask_upstreams
@@ -26,7 +25,7 @@ from dns_node.resolver.upstreams.response_kinds import (
     ReferralResponse,
 )
 from dns_node.resolver.validator.claim import Claim
-from dns_node.wire.names import ROOT, is_subdomain, parent
+from dns_node.wire.names import ROOT, ancestors, is_subdomain, parent
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import CNAME, DS, NS
 
@@ -36,6 +35,31 @@ tried."""
 
 Found = tuple[ClassifiedResponse, Delegation, Question]
 """A response, the delegation whose servers sent it, and the question that they were asked."""
+MINIMISE_COUNT_MAX: Final = 10
+MINIMISE_ONE_LABEL: Final = 4
+
+
+# Query name minimisation: which name to ask a server about (RFC 9156). A server sees only as much
+# of the name as it needs for a referral: one label below its zone, then more. Long names do not
+# cost one query per label: after MINIMISE_ONE_LABEL steps, several labels are added at once, so
+# that MINIMISE_COUNT_MAX steps reach the full name (section 2.3).
+def next_name(qname: WireName, known: WireName, step: int) -> WireName:
+    """Return the next minimised name to query on the way down from *known* to *qname*.
+
+    *known* is the longest ancestor of *qname* (or *qname* itself) that is known to exist, initially
+    the apex of the zone. *step* counts the minimised queries so far, across all zones.
+    """
+    names = ancestors(qname)
+    missing = len(names) - len(ancestors(known))
+    assert missing >= 0, "the name is below what is known of it"
+    if missing <= 1 or step >= MINIMISE_COUNT_MAX:
+        return qname
+    labels = 1
+    if step >= MINIMISE_ONE_LABEL:
+        # Spread the missing labels over the remaining steps, more of them over the later ones.
+        left = MINIMISE_COUNT_MAX - step
+        labels = -(-missing // left)
+    return names[missing - labels]
 
 
 def follow(

@@ -6,18 +6,19 @@ REFUSED, or replace signed data with unsigned data. A broken upstream does that 
 the two cases are told apart with a control query for the SOA of the forwarded suffix.
 """
 
+from collections.abc import Callable
 from typing import Final
 
 from dns_node.resolver.cache.credibility import Credibility
 from dns_node.resolver.cache.rrset_entry import key_of
 from dns_node.resolver.iterator import ask_server
 from dns_node.resolver.iterator.ask_zone import ask_zone
+from dns_node.resolver.iterator.control_queries import ROOT_SERVERS, ask_any, line_delay_s
 from dns_node.resolver.iterator.lookup_result import LookupResult
 from dns_node.resolver.iterator.recall import note_learnt
 from dns_node.resolver.iterator.reserve_upstreams import ask_with_reserve
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
-from dns_node.resolver.iterator.resolver_state import UpstreamCheck
-from dns_node.resolver.iterator.upstream_fallback import ask_before_fallback
+from dns_node.resolver.iterator.resolver_state import FALLBACK_S, UpstreamCheck
 from dns_node.resolver.question import ExtendedError, Question, Security
 from dns_node.resolver.upstreams.delegation import Delegation
 from dns_node.resolver.upstreams.ignored_queries import query_kind
@@ -30,12 +31,39 @@ from dns_node.resolver.upstreams.response_kinds import (
     block_code_of,
 )
 from dns_node.wire.codes import REFUSED
-from dns_node.wire.edns_codes import BLOCKED, CENSORED
+from dns_node.wire.edns_codes import BLOCKED, CENSORED, NETWORK_ERROR
 from dns_node.wire.messages import Message
 from dns_node.wire.names import ROOT
 from dns_node.wire.rrtypes import RRSIG, SOA
 
 CHECK_VALID_S: Final = 10.0
+
+
+def ask_before_fallback(
+    state: ResolutionState,
+    question: Question,
+    ask: Callable[[], Subtask[ClassifiedResponse | None]],
+) -> Subtask[ClassifiedResponse | None]:
+    """Return the result of *ask*, which sends *question* to the upstreams. If the round trip to the
+    root servers shows that the line is slow, they get more time than `FALLBACK_S`."""
+    sets = state.resolver.server_sets
+    upstreams, root = sets.of_route(ROOT), sets.root
+    assert upstreams is not None and root is not None, "the upstreams have a fallback"
+    if upstreams.is_lost:
+        return (yield from ask())
+    if not (line_delay_s(upstreams) or line_delay_s(root)):
+        classified = yield from ask()
+        if classified is not None or upstreams.is_lost or NETWORK_ERROR in state.errors:
+            return classified
+        state.step("the upstreams are late: measuring the line")
+        yield from ask_any(state, root, ROOT_SERVERS, accepts_any=True)
+        if not line_delay_s(root):
+            return None
+        upstreams.forget_failures()
+    delay_s = max(line_delay_s(upstreams), line_delay_s(root))
+    began_s = state.query_time_s(None, question)
+    state.until_s = min(state.budget.deadline_s, began_s + FALLBACK_S + 2 * delay_s)
+    return (yield from ask())
 
 
 def ask_upstreams(

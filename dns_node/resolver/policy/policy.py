@@ -8,12 +8,12 @@ answers never turn a validation failure into an answer.
 from collections.abc import Callable, Generator, Mapping
 from functools import lru_cache, partial
 from math import ceil
+from typing import Final
 
 import msgspec
+from msgspec.structs import replace
 
 from dns_node.dns.answer.domain_sets import NO_SETS, DomainSets, RoutedDomains
-from dns_node.resolver.policy.aaaa_filter import filter_aaaa
-from dns_node.resolver.policy.any_type import answer_any
 from dns_node.resolver.policy.compact_denial import is_compact_nxdomain
 from dns_node.resolver.policy.decision import (
     Answered,
@@ -25,15 +25,73 @@ from dns_node.resolver.policy.decision import (
 from dns_node.resolver.policy.dns64 import Dns64
 from dns_node.resolver.policy.local_names import LocalNames
 from dns_node.resolver.policy.rebinding import RebindingProtection
-from dns_node.resolver.policy.rpz import FindNameServers, Rpz, Steps
+from dns_node.resolver.policy.rpz import FindNameServers, Rpz, Steps, negative_soa
 from dns_node.resolver.policy.rpz_match import PolicyZone, matches_of_question
 from dns_node.resolver.policy.special_names import SpecialNames
-from dns_node.resolver.question import Outcome, OwnedRRset, Question
+from dns_node.resolver.question import Outcome, OwnedRRset, Question, Security
 from dns_node.resolver.responsibility import Responsible, Source, find_responsible
-from dns_node.wire.codes import NXDOMAIN
-from dns_node.wire.names import ROOT
-from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import AAAA, ANY, HTTPS, A
+from dns_node.wire.codes import NOERROR, NXDOMAIN
+from dns_node.wire.names import ROOT, ancestors
+from dns_node.wire.rrset import RRset, WireName
+from dns_node.wire.rrtypes import AAAA, ANY, CNAME, DNAME, HINFO, HTTPS, A
+
+TTL_MAX_S: Final = 300
+"""The longest time for which a filtered answer may be cached."""
+TTL_S: Final = 3600
+_HINFO: Final = RRset(HINFO, TTL_S, (b"\x07RFC8482\0",))
+
+
+def answer_any(question: Question) -> Generator[Question, Decision, Decision]:
+    """Answer an ANY question with the address records or alias of the name (RFC 8482 section 4.1).
+    If the name exists but has neither, answer with an HINFO record (section 4.2)."""
+    is_shared = True
+    for qtype in (A, AAAA):
+        decision = yield Question(question.qname, qtype)
+        if not isinstance(decision, Answered) or decision.outcome.rcode != NOERROR:
+            return decision
+        is_shared &= decision.is_shared
+        outcome = decision.outcome
+        if not outcome.answer:
+            if decision.is_rewritten or is_compact_nxdomain(outcome):
+                return decision
+            continue
+        own = tuple(owned for owned in outcome.answer if owned.owner == question.qname)
+        first = own[:1] or outcome.answer[:1]
+        return Answered(_with_answer(outcome, first), is_shared, decision.rule)
+    owned = OwnedRRset(question.qname, _HINFO, Security.INSECURE)
+    return Answered(Outcome(NOERROR, (owned,), (), Security.INSECURE, TTL_S), is_shared)
+
+
+def _with_answer(outcome: Outcome, answer: tuple[OwnedRRset, ...]) -> Outcome:
+    return Outcome(
+        outcome.rcode,
+        answer,
+        (),
+        min(owned.security for owned in answer),
+        min(outcome.ttl_s, *(owned.rrset.ttl_s for owned in answer)),
+        outcome.errors,
+        outcome.is_stale,
+        outcome.steps,
+        outcome.additional,
+    )
+
+
+def filter_aaaa(outcome: Outcome, domains: frozenset[WireName]) -> Outcome:
+    """Return *outcome* without its AAAA records if any name in its alias chain is in one of the
+    *domains*. It gets no Extended DNS Error, so that it does not count as blocked."""
+    removed = next((owned for owned in outcome.answer if owned.rrset.rrtype == AAAA), None)
+    if removed is None or all(domains.isdisjoint(ancestors(each.owner)) for each in outcome.answer):
+        return outcome
+    ttl_s = min(outcome.ttl_s, removed.rrset.ttl_s, TTL_MAX_S)
+    kept = tuple(owned for owned in outcome.answer if owned.rrset.rrtype != AAAA)
+    has_other_types = any(owned.rrset.rrtype not in (CNAME, DNAME) for owned in kept)  # For ANY.
+    return replace(
+        outcome,
+        answer=kept,
+        authority=() if has_other_types else (negative_soa(removed.owner, ttl_s),),
+        security=min(outcome.security, Security.INSECURE),
+        ttl_s=ttl_s,
+    )
 
 
 class PolicySettings(msgspec.Struct, frozen=True):

@@ -5,6 +5,7 @@ leader orders the lock among its decisions, and the node catches up to that poin
 `preparation.prepare` sees the same state as it would on the leader.
 """
 
+from collections import Counter
 from collections.abc import Awaitable, Callable, Collection
 from contextlib import AsyncExitStack, suppress
 from dataclasses import dataclass, replace
@@ -13,10 +14,15 @@ from typing import Final, Protocol
 
 from msgspec import structs
 
-from dns_node.cluster.operations.command import Applied, Command, Outcome, Rejected
-from dns_node.cluster.operations.conditions import Precondition
+from dns_node.cluster.operations.command import Applied, Command, Operation, Outcome, Rejected
+from dns_node.cluster.operations.conditions import Precondition, SettingIs
 from dns_node.cluster.operations.evaluate import evaluate
-from dns_node.cluster.operations.settings import changed_settings
+from dns_node.cluster.operations.settings import (
+    PutEntries,
+    PutSetting,
+    changed_settings,
+    is_edited_by_row,
+)
 from dns_node.cluster.replication.leader_calls import NotServedError
 from dns_node.cluster.replication.proposer import answer_of
 from dns_node.cluster.replication.replica import Replica
@@ -24,7 +30,6 @@ from dns_node.config.cluster_settings import LARGE
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.changes.derivation import NotQuickError
-from dns_node.service.changes.entry_edits import with_entry_edits
 from dns_node.service.changes.leader_client import LeaderClient
 from dns_node.service.changes.preparation import EDITS_MAX, ChangeContext, is_quick, prepare
 from dns_node.service.changes.update_message import resolve_update
@@ -44,6 +49,8 @@ from dns_node.service.requests.request import (
 from dns_node.service.requests.resources import Resource, find_resources, may_lock
 from dns_node.service.requests.routed_names import should_hold_names_only
 from dns_node.service.requests.sealed_settings import has_passwords
+from dns_node.store.entry_lists import MARK
+from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.reader import LmdbReader
 
 Plan = Callable[[], Awaitable[Edits | Answer]]
@@ -57,6 +64,40 @@ _TOO_MANY_CONFLICTS: Final = Refused.because(
 )
 
 _Prepared = Command | Answer | Edits
+ROWS_MAX: Final = 1000
+"""If more rows change, the command keeps the whole list, and each member splits it."""
+
+
+def with_entry_edits(snapshot: LmdbSnapshot, command: Command) -> Command:
+    """Return a command that has the same effect as *command* while the lists that it reads and
+    writes are as in *snapshot*, and that is refused otherwise."""
+    writes = Counter(each.name for each in command.operations if isinstance(each, PutSetting))
+    lists: set[str] = set()
+    operations: list[Operation] = list(command.operations)
+    for index, put in enumerate(command.operations):
+        if not isinstance(put, PutSetting) or not is_edited_by_row(
+            put.name, snapshot.meta().schema
+        ):
+            continue
+        if writes[put.name] == 1:
+            rows = snapshot.entry_list(put.name).rows_for(put.value, snapshot.meta().schema)
+            if len(rows) <= ROWS_MAX:
+                operations[index] = PutEntries(put.name, tuple(rows.items()), put.edits or ())
+                lists.add(put.name)
+    conditions: list[Precondition] = []
+    for each in command.preconditions:
+        if (
+            isinstance(each, SettingIs)
+            and snapshot.has_entry_rows(each.name)
+            and snapshot.setting(each.name) == each.value
+        ):
+            lists.add(each.name)
+        else:
+            conditions.append(each)
+    if not lists:
+        return command
+    conditions += (SettingIs(name + MARK, snapshot.setting(name + MARK)) for name in sorted(lists))
+    return structs.replace(command, operations=tuple(operations), preconditions=tuple(conditions))
 
 
 def not_made(error: Exception) -> Refused:

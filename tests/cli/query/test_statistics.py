@@ -3,7 +3,7 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dns_node.cli.query.statistics import ReplyStatistics, percentile, summary
+from dns_node.cli.query.run import ReplyStatistics, percentile, summary
 
 
 @given(st.lists(st.floats(0, 10), min_size=1), st.sampled_from([1, 50, 90, 95, 99, 100]))

@@ -12,8 +12,11 @@ from dns_node.cluster.members.frames import DATA, HELLO, PING, compose_frame
 from dns_node.cluster.members.hello import Hello, compose_hello
 from dns_node.cluster.members.join_service import DELIVERY_S, JoinService
 from dns_node.cluster.members.peer_links import PeerLinks
-from dns_node.cluster.members.side_channel import UNREAD_S_MAX, ChannelClosedError
-from dns_node.cluster.members.tcp_info import acknowledged_octets
+from dns_node.cluster.members.side_channel import (
+    UNREAD_S_MAX,
+    ChannelClosedError,
+    acknowledged_octets,
+)
 from tests.cluster.members.links import Link, LinkCase, coroutine, until
 from tests.worlds import WORLD
 

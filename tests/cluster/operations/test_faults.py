@@ -8,7 +8,7 @@ from dns_node.cluster.operations.command import Rejected
 from dns_node.cluster.operations.evaluate import BAD_VALUES
 from dns_node.cluster.operations.guarded_snapshot import UnreadableRowError
 from dns_node.cluster.operations.records import Add
-from dns_node.cluster.replication.digests import Digests
+from dns_node.cluster.replication.reports import Digests
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.wire.names import parse_name

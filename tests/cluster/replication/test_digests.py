@@ -5,7 +5,7 @@ from hypothesis import strategies as st
 
 from dns_node.cluster.operations.command import Applied
 from dns_node.cluster.operations.records import Add
-from dns_node.cluster.replication.digests import REMEMBERED, Digests
+from dns_node.cluster.replication.reports import REMEMBERED, Digests
 from dns_node.dns.zone.apex import template
 from dns_node.store import layout
 from dns_node.store.write_buffer import WriteBuffer

@@ -2,7 +2,7 @@
 
 import pytest
 
-from dns_node.cluster.replication.batch_policy import ENTRIES_IN_FLIGHT, TIMEOUT_S, BatchPolicy
+from dns_node.cluster.replication.steps import ENTRIES_IN_FLIGHT, TIMEOUT_S, BatchPolicy
 
 
 @pytest.mark.parametrize(

@@ -2,7 +2,7 @@
 
 import pytest
 
-from dns_node.dns.zone.file_names import zones_by_file_name
+from dns_node.dns.zone.zone_clues import zones_by_file_name
 
 
 @pytest.mark.parametrize(

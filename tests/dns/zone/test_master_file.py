@@ -7,9 +7,8 @@ from hypothesis import strategies as st
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.zone import master_file
 from dns_node.dns.zone.final_dots import has_names_without_dots
-from dns_node.dns.zone.generate import substitute
 from dns_node.dns.zone.leniency import read_rdata
-from dns_node.dns.zone.master_file import read_master_file
+from dns_node.dns.zone.master_file import read_master_file, substitute
 from dns_node.wire.names import ParseError, name_text, parse_name, reverse_name
 from dns_node.wire.plain_record import plain_rdata, split_plain
 from dns_node.wire.rdata import (

@@ -7,7 +7,7 @@ import pytest
 
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.zone.file_formats import read_zone_file
-from dns_node.dns.zone.generate import GENERATED_CHARACTERS_MAX
+from dns_node.dns.zone.master_file import GENERATED_CHARACTERS_MAX
 from dns_node.dns.zone.reading_limits import (
     CHARACTERS_PER_TIME_CHECK,
     RECORD_CHARACTERS_MAX,

@@ -11,9 +11,17 @@ from hypothesis import strategies as st
 
 from dns_node.config.cluster_settings import QUIET
 from dns_node.features.alarms.delivery import Outcome
-from dns_node.features.alarms.receiver_state import FILE_NAME
-from dns_node.features.alarms.retries import GIVE_UP_S, REFUSED_RETRY_S, RETRY_S_MAX
-from dns_node.features.alarms.webhook import GROWN_S, REFUSED, RELAY_S, REPEAT_S, AlarmWebhook
+from dns_node.features.alarms.webhook import (
+    FILE_NAME,
+    GIVE_UP_S,
+    GROWN_S,
+    REFUSED,
+    REFUSED_RETRY_S,
+    RELAY_S,
+    REPEAT_S,
+    RETRY_S_MAX,
+    AlarmWebhook,
+)
 from dns_node.service.alarm_groups import AlarmGroup
 from dns_node.service.alarms import (
     DOUBT_S,

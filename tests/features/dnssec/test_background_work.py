@@ -8,8 +8,7 @@ import pytest
 from twisted.internet.defer import ensureDeferred
 
 from dns_node.cluster.operations.zones import PutSigned
-from dns_node.features.dnssec.parent_lookups import LOOKUPS_MAX
-from dns_node.features.dnssec.rollovers import FIRST_PAUSE_S
+from dns_node.features.dnssec.rollovers import FIRST_PAUSE_S, LOOKUPS_MAX
 from dns_node.features.dnssec.validity_watch import ValidityCheck
 from dns_node.service.changed_zones import ZONES_AT_ONCE
 from dns_node.service.keys.parent_ds import ParentDs

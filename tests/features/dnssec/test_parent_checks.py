@@ -5,8 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from dns_node.features.dnssec.parent_lookups import LOOKUPS_MAX
-from dns_node.features.dnssec.rollovers import FIRST_PAUSE_S
+from dns_node.features.dnssec.rollovers import FIRST_PAUSE_S, LOOKUPS_MAX
 from dns_node.service.keys.parent_ds import ParentDs
 from tests.service.background import run_tasks
 from tests.service.signed_node import DAY_S, HOUR_S, SignedNode

@@ -12,7 +12,7 @@ from dns_node.cluster.operations.records import Add, Remove
 from dns_node.features.dnssec.commands import change_signing
 from dns_node.features.dnssec.key_options import KeyOptions
 from dns_node.features.pools.commands import change_pool, pausing
-from dns_node.features.transfers.dynamic_update import update
+from dns_node.features.transfers.forwarded_updates import update
 from dns_node.service.reports.answer import Done, Refused
 from dns_node.service.requests.operation_ids import resolve_id
 from dns_node.service.requests.request import NO_OPTIONS, Actor, Edits, Options

@@ -10,8 +10,12 @@ import pytest
 from dns_node.cluster.operations.zones import PutSigned
 from dns_node.dns.dnssec.signing import Signer, pair_of
 from dns_node.dns.dnssec.validity import Lifetime, SigningTime
-from dns_node.features.dnssec.validity_watch import UPDATE_S, ValidityWatch
-from dns_node.features.dnssec.work_budget import RESERVE_S_MAX, WorkBudget
+from dns_node.features.dnssec.validity_watch import (
+    RESERVE_S_MAX,
+    UPDATE_S,
+    ValidityWatch,
+    WorkBudget,
+)
 from dns_node.service.signing.zone_signing import next_soa
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import SOA, A

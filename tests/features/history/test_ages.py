@@ -2,7 +2,7 @@
 
 from twisted.internet.task import Clock
 
-from dns_node.features.history.ages import FILE_NAME, Ages
+from dns_node.features.history.expiry import FILE_NAME, Ages
 from tests.worlds import WORLD
 
 DAY_S, DAY_MS = 86_400, 86_400_000

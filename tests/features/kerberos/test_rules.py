@@ -3,7 +3,7 @@
 import pytest
 
 from dns_node.features.kerberos.acceptor import Context
-from dns_node.features.kerberos.contexts import Contexts, Established
+from dns_node.features.kerberos.negotiation import Contexts, Established
 from dns_node.features.kerberos.service import SUBJECT, KerberosService
 from dns_node.service.access.rules import Need, known_rules, parse_rule
 from dns_node.service.requests.request import Actor, principal_actor

@@ -10,12 +10,13 @@ from prometheus_client.parser import text_string_to_metric_families
 from dns_node.cluster.replication.status import ReplicaStatus
 from dns_node.config.address import Address
 from dns_node.diagnostics.metrics import COUNTERS, NAMES
-from dns_node.features.monitoring.host_readings import parse_udp_drops, read_host
 from dns_node.features.monitoring.metrics_page import (
     CLASSIC,
     compose_metrics,
     list_rows,
+    parse_udp_drops,
     prepare_metrics,
+    read_host,
 )
 from dns_node.features.zone_files.managed_files import NOT_LOADED
 from dns_node.service.status import NodeStatus

@@ -3,7 +3,7 @@
 from dns_node.dns.answer.block_layout import block_size_octets, compose_head
 from dns_node.dns.answer.rate_limit import Kind
 from dns_node.dns.answer.shared_block import Notice, SharedBlock
-from dns_node.features.serving.rate_notices import LINES_MAX, WINDOW_S, NoticeLog, notice_text
+from dns_node.features.serving.protection import LINES_MAX, WINDOW_S, NoticeLog, notice_text
 from tests.dns.answer.dict_view import wire
 
 BLOCK = b"\xc0\x00\x02\x00"

@@ -16,7 +16,7 @@ from dns_node.config.secondary_list import SECONDARIES, SecondariesParser
 from dns_node.config.secondary_section import secondaries
 from dns_node.config.stored_json import compose_value
 from dns_node.config.typed_values import ParseContext
-from dns_node.features.settings.cache_writer import CacheWriter
+from dns_node.features.settings.in_force import CacheWriter
 from dns_node.interfaces.console.json_session import JsonSession
 from dns_node.store.audit import audit
 from dns_node.store.layout import STORE_SCHEMA

@@ -13,7 +13,7 @@ from dns_node.config.cached_settings import FILE_NAME
 from dns_node.config.ineffective import find_ineffective
 from dns_node.config.launch import prepare, with_shared
 from dns_node.dns.answer.access import Networks
-from dns_node.features.settings.cache_writer import CacheWriter
+from dns_node.features.settings.in_force import CacheWriter
 from dns_node.service.actions.replies import REFUSED
 from dns_node.service.local_networks import Lan
 from dns_node.service.requests.host import Host

@@ -10,7 +10,7 @@ from twisted.internet.defer import Deferred
 from dns_node.cluster.event import Event
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.note_keys import acknowledgement_key
-from dns_node.config.zone_checks_section import ZoneChecksSection
+from dns_node.config.schema import ZoneChecksSection
 from dns_node.features.zone_checks.daily import CONFIRM_S, RECHECK_S, RUNNING_MAX, DailyChecks
 from dns_node.features.zone_checks.findings import FindingKind, finding
 from dns_node.service.alarms import Audience, Place

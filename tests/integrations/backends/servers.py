@@ -11,7 +11,7 @@ import pymysql
 from dns_node.config.backends_section import BackendSection, BackendsSection
 from dns_node.config.section import read_section
 from dns_node.config.typed_values import ParseContext
-from dns_node.integrations.backends.served_serials import ask_serials
+from dns_node.integrations.backends.zone_file_server import ask_serials
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.waiting import eventually
 from tests.worlds import WORLD

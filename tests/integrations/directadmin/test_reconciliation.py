@@ -7,6 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from dns_node.integrations.directadmin.comparison import Memory, compare
 from dns_node.integrations.directadmin.domain_list import (
     DOMAINS_MAX,
     ListError,
@@ -14,7 +15,6 @@ from dns_node.integrations.directadmin.domain_list import (
     read_page,
     take_page,
 )
-from dns_node.integrations.directadmin.reconciliation import Memory, compare
 from dns_node.wire.names import parse_name
 
 ZONES = [parse_name(f"z{n}.test") for n in range(12)]

@@ -11,9 +11,9 @@ from dns_node.config.ineffective import find_new_warnings
 from dns_node.config.shared_settings import find_setting
 from dns_node.diagnostics.errors import InputError
 from dns_node.integrations.importing.groups import compose_entries, find_groups
-from dns_node.integrations.importing.local_name_merge import merge_names
 from dns_node.integrations.importing.model.clients import Addresses
 from dns_node.integrations.importing.model.public_copies import ROOT_PRIMARIES
+from dns_node.integrations.importing.resolver_import import merge_names
 from dns_node.integrations.importing.resolvers.client_layers import Destination
 from dns_node.integrations.importing.resolvers.cluster_plan import (
     ClusterPlan,

@@ -11,7 +11,7 @@ import pytest
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.needs import Need
 from dns_node.cluster.operations.note_keys import zone_key
-from dns_node.features.transfers.dynamic_update import update
+from dns_node.features.transfers.forwarded_updates import update
 from dns_node.features.transfers.processes.clients import find_actor
 from dns_node.service.requests.request import Edits
 from dns_node.service.requests.zone_grants import with_zone_rules

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from dns_node.config.shared_settings import read_shared
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.answer.views import Views
-from dns_node.integrations.powerdns.networks import with_network
+from dns_node.integrations.powerdns.view_endpoints import with_network
 from dns_node.wire.names import parse_name
 from tests.cluster.operations.commands import add
 from tests.features.views.test_overlays import office

@@ -3,7 +3,7 @@
 from hypothesis import assume, given
 from hypothesis.strategies import binary, builds, integers, sampled_from
 
-from dns_node.integrations.shared_cache.breaker import FAILURES_MAX, PROBES, Breaker
+from dns_node.integrations.shared_cache.process import FAILURES_MAX, PROBES, Breaker
 from dns_node.integrations.shared_cache.seal import Seal
 from dns_node.resolver.cache.credibility import Credibility
 from dns_node.resolver.cache.rrset_entry import (

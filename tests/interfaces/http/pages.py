@@ -6,8 +6,7 @@ from dataclasses import replace
 from prometheus_client import Metric
 from prometheus_client.openmetrics.parser import text_string_to_metric_families
 
-from dns_node.features.monitoring.host_readings import HostReadings
-from dns_node.features.monitoring.metrics_page import compose_metrics
+from dns_node.features.monitoring.metrics_page import HostReadings, compose_metrics
 from dns_node.service.status import NodeStatus
 from dns_node.transfers.backend_state import BackendState
 from tests.worlds import WORLD

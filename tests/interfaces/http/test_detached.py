@@ -4,7 +4,7 @@ import logging
 
 from twisted.internet.defer import Deferred, succeed
 
-from dns_node.interfaces.http.detached import run_detached
+from dns_node.interfaces.http.listener import run_detached
 
 
 def test_it_goes_on_with_each_result_and_each_error():

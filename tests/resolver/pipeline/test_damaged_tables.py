@@ -4,7 +4,7 @@ import pytest
 
 from dns_node.resolver.feeds.feeds import FeedContext
 from dns_node.resolver.feeds.list_feed import ListFeed
-from dns_node.resolver.feeds.service_feed import DefinitionsFeed
+from dns_node.resolver.feeds.policy_feed import DefinitionsFeed
 from dns_node.resolver.feeds.zone_feeds import FileFeed
 from tests.file_damage import flipped, ruined
 from tests.worlds import WORLD

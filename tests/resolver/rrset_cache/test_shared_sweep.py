@@ -14,7 +14,7 @@ from dns_node.resolver.cache.rrset_entry import key_of
 from dns_node.resolver.cache.shared_memory import SharedMemory
 from dns_node.resolver.cache.shared_store import Kind
 from dns_node.resolver.cache.shared_sweep import Sweep
-from dns_node.resolver.pipeline.shared_sweeper import SharedSweeper
+from dns_node.resolver.pipeline.other_workers import SharedSweeper
 from dns_node.resolver.question import Question, Security
 from dns_node.resolver.settings import CacheSettings
 from dns_node.resolver.upstreams.address_table import Addresses, AddressTable

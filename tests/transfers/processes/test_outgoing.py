@@ -9,13 +9,14 @@ import pytest
 
 from dns_node.diagnostics.errors import StoreError
 from dns_node.features.transfers.processes import outgoing
-from dns_node.features.transfers.processes.concurrency_limits import (
-    ConcurrencyLimiter,
-    TooManyRequestsError,
-)
 from dns_node.features.transfers.processes.current_views import CurrentViews
 from dns_node.features.transfers.processes.messages import FramedPart, RelayedRequest
-from dns_node.features.transfers.processes.outgoing import OutgoingTransfers, evaluate_request
+from dns_node.features.transfers.processes.outgoing import (
+    ConcurrencyLimiter,
+    OutgoingTransfers,
+    TooManyRequestsError,
+    evaluate_request,
+)
 from dns_node.transfers import response
 from dns_node.transfers.response import TransferResponse
 from dns_node.transports.framing import frame, take_message

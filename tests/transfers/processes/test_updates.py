@@ -14,7 +14,7 @@ from twisted.internet.task import Clock
 
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.replication.leader_calls import NotServedError
-from dns_node.features.transfers.catch_ups import BURST, INTERVAL_S, LimitedCatchUps
+from dns_node.features.transfers.exchange import BURST, INTERVAL_S, LimitedCatchUps
 from dns_node.features.transfers.processes.messages import RelayedRequest
 from dns_node.service.changes.leader_messages import CHANGE
 from dns_node.transports.catch_up_queue import UNAUTHENTICATED_MAX, CatchUpQueue

@@ -6,14 +6,11 @@ import logging
 import os
 from collections import Counter
 from collections.abc import AsyncGenerator, AsyncIterator
-from contextlib import aclosing
+from contextlib import aclosing, asynccontextmanager
+from dataclasses import dataclass, field
 from typing import Final
 
 from dns_node.diagnostics.errors import StoreError
-from dns_node.features.transfers.processes.concurrency_limits import (
-    ConcurrencyLimiter,
-    TooManyRequestsError,
-)
 from dns_node.features.transfers.processes.current_views import CurrentViews
 from dns_node.features.transfers.processes.growing_file import GrowingFile, StoppedError
 from dns_node.features.transfers.processes.messages import (
@@ -25,9 +22,11 @@ from dns_node.store.reader import LmdbReader
 from dns_node.store.shared_store import SharedStore
 from dns_node.system.world import World
 from dns_node.transfers.response import TransferRequest, TransferResponse, datagram_size_max
+from dns_node.transports.connection_limits import CLIENT
 from dns_node.wire.codes import FORMERR, QR, REFUSED, SERVFAIL
 from dns_node.wire.messages import Message, compose
 from dns_node.wire.names import name_text
+from dns_node.wire.netblock import netblock
 from dns_node.wire.rrtypes import AXFR, SOA
 from dns_node.wire.transport import HTTP3, HTTPS, QUIC, UDP
 from dns_node.wire.tsig import SIGNATURE_OCTETS_MAX
@@ -51,6 +50,45 @@ are disconnected, because each holds a slot and a file."""
 TIMEOUT_S: Final = 60.0
 
 _log = logging.getLogger("dns_node.exchange")
+
+
+class TooManyRequestsError(Exception):
+    """The client already has the maximum number of running and waiting requests."""
+
+
+@dataclass
+class _Client:
+    slots: asyncio.Semaphore
+    requests: int = field(default=0)
+
+
+class ConcurrencyLimiter:
+    """Allows *at_once* concurrent requests in total and *per_client* for each client.  A client may
+    have at most *requests_max* requests running or waiting."""
+
+    def __init__(self, at_once: int, per_client: int, requests_max: int):
+        self._slots = asyncio.Semaphore(at_once)
+        self._per_client, self._requests_max = per_client, requests_max
+        self._clients: dict[bytes, _Client] = {}
+
+    @asynccontextmanager
+    async def take(self, address: str) -> AsyncIterator[None]:
+        """Wait for a free slot for the client at *address*, and hold it while the context is
+        active.  Raises TooManyRequestsError."""
+        place = netblock(address, *CLIENT)
+        client = self._clients.get(place)
+        if client is None:
+            client = self._clients[place] = _Client(asyncio.Semaphore(self._per_client))
+        if client.requests >= self._requests_max:
+            raise TooManyRequestsError
+        client.requests += 1
+        try:
+            async with client.slots, self._slots:
+                yield
+        finally:
+            client.requests -= 1
+            if not client.requests:
+                del self._clients[place]
 
 
 def evaluate_request(request: RelayedRequest, message: Message) -> ExchangeOutcome | None:

@@ -11,7 +11,10 @@ from concurrent.futures import Future
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
+from hashlib import sha256
 from typing import Final
+
+from cachetools import FIFOCache
 
 from dns_node.diagnostics.errors import StoreError, WireError
 from dns_node.dns.answer import query
@@ -25,7 +28,6 @@ from dns_node.features.transfers.processes.exchange_control import UpdateResult
 from dns_node.features.transfers.processes.messages import ExchangeOutcome, RelayedRequest
 from dns_node.features.transfers.processes.node_requests import NodeRequests
 from dns_node.features.transfers.processes.replies import RefusalLog, compose_reply
-from dns_node.features.transfers.processes.retries import ReceivedReplies, SignedOriginals
 from dns_node.service.requests.read_set import OutdatedError
 from dns_node.store.shared_store import SharedStore
 from dns_node.system.world import World
@@ -34,6 +36,7 @@ from dns_node.transports.relaying import WAITING_MAX
 from dns_node.wire.codes import FORMERR, REFUSED, SERVFAIL
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import SOA
+from dns_node.wire.transport import TCP, TLS
 from dns_node.wire.tsig import Tsig, find_tsig, signed_form, without_signature
 
 ATTEMPTS_MAX: Final = 16
@@ -43,6 +46,62 @@ _UNCONFIRMED: Final = ExchangeOutcome(
     SERVFAIL, "this node can't confirm that its keys and rules are current; try again"
 )
 _log = logging.getLogger("dns_node.exchange")
+RETRY_S: Final = 60
+UPDATES_MAX: Final = 1000
+
+
+class SignedOriginals:
+    """The rcodes of the last `UPDATES_MAX` admitted updates with a signature, for `RETRY_S`. An
+    update is identified by its sender's *address*, and by its *octets* without the signature.
+
+    Go's DNS library takes the TSIG record out of a message when it sends it, so Terraform's retry
+    after a timeout is unsigned. REFUSED would be the wrong reply, because the signed original is
+    applied. The retry itself never changes anything.
+    """
+
+    def __init__(self, world: World):
+        self._world = world
+        self._rcodes: FIFOCache[tuple[str, bytes], tuple[int, Future[int]]] = FIFOCache(UPDATES_MAX)
+
+    def add(self, address: str, octets: bytes, now_s: int) -> Future[int]:
+        """Note an update. The caller must set its rcode as the result of the returned future."""
+        rcode: Future[int] = self._world.new_future()
+        self._rcodes[address, sha256(octets).digest()] = now_s, rcode
+        return rcode
+
+    def find(self, address: str, octets: bytes, now_s: int) -> Future[int] | None:
+        """Return the rcode of the update that an unsigned one repeats, or None if there is none."""
+        added_s, rcode = self._rcodes.get((address, sha256(octets).digest()), (now_s, None))
+        return rcode if abs(now_s - added_s) <= RETRY_S else None
+
+
+class ReceivedReplies:
+    """The last `UPDATES_MAX` updates that were answered on an open TCP connection. Their clients
+    have the reply, so they have no reason to retry."""
+
+    def __init__(self) -> None:
+        self._is_received: FIFOCache[tuple[str, bytes], bool] = FIFOCache(UPDATES_MAX)
+
+    def begin(self, request: RelayedRequest) -> bool:
+        """Note that *request* has arrived, and return whether it may be a retry."""
+        key = _key_of(request)
+        is_received = self._is_received.pop(key, False)
+        if request.transport in (TCP.name, TLS.name):
+            self._is_received[key] = False
+        return not is_received
+
+    def on_reply(self, request: RelayedRequest) -> None:
+        """Note that the outcome of *request* is sent."""
+        if (key := _key_of(request)) in self._is_received:
+            self._is_received[key] = True
+
+    def on_client_gone(self, request: RelayedRequest) -> None:
+        """Note that the client has closed its connection before it had the reply to *request*."""
+        self._is_received.pop(_key_of(request), None)
+
+
+def _key_of(request: RelayedRequest) -> tuple[str, bytes]:
+    return request.address, sha256(request.octets).digest()
 
 
 @dataclass(slots=True)

@@ -2,10 +2,10 @@
 imported."""
 
 import os
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from itertools import chain
-from typing import Final
+from itertools import chain, pairwise
+from typing import Any, Final
 
 from dns_node.config.load import merged
 from dns_node.diagnostics.errors import InputError, Problem
@@ -17,13 +17,11 @@ from dns_node.integrations.importing.bind.match_lists import MatchLists
 from dns_node.integrations.importing.bind.named_access import Access
 from dns_node.integrations.importing.bind.named_clients import FROM_EVERYWHERE, Reach, ViewClients
 from dns_node.integrations.importing.bind.named_options import read_node_settings
-from dns_node.integrations.importing.bind.named_policy import read_policy
 from dns_node.integrations.importing.bind.named_servers import RemoteServers
 from dns_node.integrations.importing.bind.named_settings import NamedSettings
 from dns_node.integrations.importing.bind.named_statements import check_statements
 from dns_node.integrations.importing.bind.named_syntax import Statement, read_statements
 from dns_node.integrations.importing.bind.named_views import NamedView, join_views
-from dns_node.integrations.importing.bind.rrset_order import has_round_robin
 from dns_node.integrations.importing.checklist import (
     SwitchTask,
     with_task,
@@ -67,6 +65,99 @@ _OPEN_TRANSFER: Final = (
 _OPEN_TRANSFER_HINT: Final = "To allow such a server, use its address in: " + to_copy(
     """dns-node ctl SETTINGS transfers.rules add '"allow transfer from 192.0.2.53"'"""
 )
+_ACTIONS: Final = {
+    "": "given", "given": "given", "disabled": "watch", "no-op": "passthru", "passthru": "passthru",
+    "nxdomain": "nxdomain", "nodata": "nodata", "drop": "drop", "tcp-only": "tcp-only",
+}  # fmt: skip
+_VARYING: Final = frozenset(("cyclic", "random"))
+_ADDRESS_TYPES: Final = ("a", "aaaa")
+_ANY: Final = ("", "any")
+
+
+def has_round_robin(statements: Sequence[Statement], leave: ProblemReporter) -> bool:
+    """Return whether BIND varies the order of any addresses, as it does by default. *leave* records
+    the rules that one setting for all names and views can't express."""
+    general = _find_option(one for one in statements if one.name == "options")
+    of_views = [_find_option([one]) or general for one in statements if one.name == "view"]
+    orders = {option: set(_address_orders(option)) for option in of_views or [general]}
+    is_on = any(found & _VARYING for found in orders.values())
+    for option, found in orders.items():
+        if option is None:
+            continue
+        if is_on and not found <= _VARYING:
+            leave(option.where, "rrset-order: round_robin applies to all names and views.")
+        if "fixed" in found:
+            leave(option.where, "rrset-order: the order of records in a zone file is not kept.")
+        for rule in option.items:
+            is_other_type = rule.word_after("type").lower() not in (*_ANY, *_ADDRESS_TYPES)
+            if is_other_type and rule.word_after("order").lower() != "none":
+                leave(rule.where, "rrset-order: records other than A and AAAA are always sorted.")
+    return is_on
+
+
+def _find_option(sections: Iterable[Statement]) -> Statement | None:
+    return next(
+        (item for one in sections for item in one.items if item.name == "rrset-order"), None
+    )
+
+
+def _address_orders(option: Statement | None) -> Iterator[str]:
+    """Yield each order that *option* gives to some addresses. The first matching rule applies."""
+    if option is None:
+        yield "random"
+        return
+    for rrtype in _ADDRESS_TYPES:
+        for rule in option.items:
+            is_class_in = rule.word_after("class").lower() in (*_ANY, "in")
+            if is_class_in and rule.word_after("type").lower() in (*_ANY, rrtype):
+                yield rule.word_after("order").lower()
+                if rule.word_after("name") in ("", "*", "*."):
+                    break
+        else:
+            yield "none"  # BIND's default does not apply once the option is set.
+
+
+def read_policy(statements: Sequence[Statement], lists: MatchLists) -> dict[str, Any]:
+    """Return the keys of `recursion.policy` for the top-level *statements*. These keys apply to all
+    clients, so there are none if the configuration has views."""
+    has_views = any(one.name == "view" for one in statements)
+    options = (item for one in statements if one.name in ("options", "view") for item in one.items)
+    policy: dict[str, Any] = {}
+    for option in options:
+        if option.name == "response-policy" and not has_views:
+            policy["zones"] = list(_policy_zones(option, lists.leave))
+        elif option.name == "dns64":
+            if has_views or _has_conditions(option, lists):
+                what = (
+                    "dns64 is not imported with views or further conditions: no IPv6 addresses "
+                    "are synthesized. See the setting recursion.policy.dns64."
+                )
+                lists.leave(option.where, what)
+            else:
+                policy.setdefault("dns64", []).append(option.value)
+    return policy
+
+
+def _has_conditions(dns64: Statement, lists: MatchLists) -> bool:
+    return any(
+        one.name not in ("clients", "mapped") or lists.allowed(one.items) != EVERYBODY
+        for one in dns64.items
+    )
+
+
+def _policy_zones(option: Statement, leave: ProblemReporter) -> Iterator[dict[str, str]]:
+    has_options = len(option.words) > 1
+    for zone in option.items:
+        words = [word.lower() for word in zone.words[2:]]
+        stated = dict(pairwise(words)).get("policy", "")
+        if stated in _ACTIONS:
+            has_options |= any(word not in ("policy", stated) for word in words)
+            yield {"name": zone.value, "action": _ACTIONS[stated]}
+        else:
+            what = f"policy {stated} has no counterpart, so the zone blocks nothing."
+            leave(zone.where, f"response-policy {zone.value}: {what}", gap=Gap.BLOCKS_LESS)
+    if has_options:
+        leave(option.where, "response-policy: only the zones and their policies are imported.")
 
 
 def read_named_conf(

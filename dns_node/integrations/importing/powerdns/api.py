@@ -1,8 +1,10 @@
 """Reads zones, keys and rights from PowerDNS by its HTTP API."""
 
 from collections.abc import Iterable
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from urllib.parse import quote
+
+from msgspec import Struct
 
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.contents import ZoneContents
@@ -12,6 +14,12 @@ from dns_node.integrations.importing.model.configuration import (
     OtherConfiguration,
     read_network,
     signing_problem,
+)
+from dns_node.integrations.importing.model.key_store import (
+    Denial,
+    ServerFiles,
+    StoredKeys,
+    parse_private_key,
 )
 from dns_node.integrations.importing.powerdns.client import (
     Key,
@@ -25,7 +33,6 @@ from dns_node.integrations.importing.powerdns.client import (
     View,
     Views,
 )
-from dns_node.integrations.importing.powerdns.cryptokeys import Cryptokeys
 from dns_node.integrations.importing.powerdns.metadata import ZoneReader
 from dns_node.integrations.importing.powerdns.records import read_records
 from dns_node.integrations.importing.powerdns.settings import Settings
@@ -33,6 +40,60 @@ from dns_node.integrations.importing.powerdns.views import join_variants
 from dns_node.integrations.importing.source import Source
 from dns_node.system.world import World
 from dns_node.transfers.tsig_key import TsigKeyText
+from dns_node.wire.names import ParseError
+from dns_node.wire.rdata import parse_rdata
+from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import DNSKEY
+
+
+class _PublicKey(Struct, frozen=True):
+    id: int
+    active: bool
+    dnskey: str
+    published: bool = True
+
+
+class _PrivateKey(Struct, frozen=True):
+    privatekey: str = ""
+
+
+class _Zone(Struct, frozen=True):
+    nsec3param: str = ""
+
+    @property
+    def denial(self) -> Denial:
+        """The zone's denial of existence."""
+        if not self.nsec3param:
+            return "nsec"
+        return "opt-out" if self.nsec3param.split()[1:2] == ["1"] else "nsec3"
+
+
+@dataclass(frozen=True, slots=True)
+class Cryptokeys:
+    """The `KeyStore` of a *zone* that PowerDNS signs."""
+
+    api: PowerDns
+    zone: ListedZone
+
+    def read(self, apex: WireName, files: ServerFiles, now_s: int) -> StoredKeys:
+        """Return the zone's current keys; raises InputError."""
+        path = f"/zones/{quote(self.zone.id)}"
+        active, published = [], set()
+        for key in self.api.read(f"{path}/cryptokeys", list[_PublicKey]):
+            if not key.published:
+                continue
+            where = f"cryptokey {key.id}"
+            try:
+                published.add(parse_rdata(DNSKEY, key.dnskey))
+            except ParseError as error:
+                raise InputError([Problem(where, f"{error}.")]) from None
+            if key.active:
+                text = self.api.read(f"{path}/cryptokeys/{key.id}", _PrivateKey).privatekey
+                active.append(parse_private_key(where, text).pair)
+        if not active:
+            raise InputError([Problem(self.api.url, "PowerDNS has no active key of the zone.")])
+        denial = self.api.read(f"{path}?rrsets=false", _Zone).denial
+        return StoredKeys(tuple(active), frozenset(published), denial)
 
 
 def open_powerdns(url: str, key: str, world: World) -> Source:

@@ -1,5 +1,5 @@
 //! Asks for the records that validation will need, while the question itself is still outstanding
-//! (`dns_node.resolver.iterator.early_keys`).
+//! (`dns_node.resolver.iterator.ask_zone`).
 
 use crate::resolver::fallback::Result;
 use crate::resolver::iterator::ask_server::Attempt;

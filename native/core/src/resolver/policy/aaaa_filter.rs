@@ -1,4 +1,4 @@
-//! Removes AAAA records from answers (`dns_node.resolver.policy.aaaa_filter`).
+//! Removes AAAA records from answers (`dns_node.resolver.policy.policy`).
 
 use std::collections::HashSet;
 

@@ -1,4 +1,4 @@
-//! Groups the records of a section into RRsets (`dns_node.resolver.upstreams.section_rrsets`).
+//! Groups the records of a section into RRsets (`dns_node.resolver.upstreams.response_classifier`).
 
 use crate::name::is_at_or_below;
 use crate::resolver::question::{OwnedRRset, Security};
