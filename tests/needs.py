@@ -19,10 +19,10 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
-PYTHONS = os.environ.get("TEST_PYTHONS", "").split(":")
-"""The paths of the oldest and the newest supported Python."""
+SYSTEM_PYTHON = "/usr/bin/python3"
+"""Debian's own Python, on which the previous release runs."""
 
-PREVIOUS_COMMIT = "b11e826d82759e2f7c9d5af08e571ae87a07e7f1"
+PREVIOUS_COMMIT = "506aef41df070aa906b43aa2ca9e815ca10b4578"
 """The release from which tests/end_to_end/upgrade starts."""
 
 NGINX_STREAM_MODULE = Path("/usr/lib/nginx/modules/ngx_stream_module.so")
@@ -191,15 +191,17 @@ CONDITIONS = {
     "kubectl": _program("kubectl", "install kubectl"),
     "kustomize": _program("kustomize", "install Kustomize"),
     "venv": Condition(
-        "install python3-venv", lambda: _works("sh", "-c", "/usr/bin/python3 -c 'import ensurepip'")
+        "install python3-venv",
+        lambda: _works("sh", "-c", f"{SYSTEM_PYTHON} -c 'import ensurepip'"),
+        package="python3-venv",
     ),
     "coredns": _program("coredns", "build CoreDNS"),
     "external-dns": _program("external-dns", "go install sigs.k8s.io/external-dns@v0.17.0"),
     "go": _program("go", "install Go 1.19 or later (Debian: golang-go)"),
     "gssapi": Condition(
-        "install gcc, libkrb5-dev and python3-dev, then run DNS_NODE_PREPARE=kerberos ./dns-node",
+        "install gcc and libkrb5-dev, then run DNS_NODE_PREPARE=kerberos ./dns-node",
         lambda: importlib.util.find_spec("gssapi") is not None,
-        package="gcc libkrb5-dev python3-dev",
+        package="gcc libc6-dev libkrb5-dev",
     ),
     "helm": _program("helm", "install Helm"),
     "ipv6": Condition("enable IPv6", _has_ipv6),
@@ -241,10 +243,6 @@ CONDITIONS = {
     "nspawn": Condition(
         "install debootstrap and systemd-container",
         lambda: all(map(shutil.which, ("debootstrap", "systemd-nspawn"))),
-    ),
-    "pythons": Condition(
-        "set TEST_PYTHONS to conda-forge's Python 3.11 and 3.15, separated by a colon",
-        lambda: len(PYTHONS) == 2 and all(map(os.path.isfile, PYTHONS)),
     ),
     "namespaces": Condition(
         "run as root, or allow user namespaces",

@@ -1,5 +1,6 @@
 """What tests need that become another user: root, and places that others reach."""
 
+import os
 import pwd
 import shutil
 import subprocess
@@ -38,7 +39,7 @@ def python_for_everyone(monkeypatch: pytest.MonkeyPatch) -> str:
     skip the test if there is none."""
     user = nobody()
     monkeypatch.setenv("PYTHONPATH", sysconfig.get_path("platlib"))
-    for python in (sys.executable, "/usr/bin/python3"):
+    for python in (sys.executable, os.path.realpath(sys.executable)):
         try:
             done = subprocess.run(
                 [python, "-c", "import dns_node.processes.supervisor.supervisor"], cwd=ROOT,

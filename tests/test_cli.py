@@ -452,7 +452,17 @@ def test_a_python_that_is_absent_or_too_old_is_named(checkout):
     status, _, err = checkout.run(DNS_NODE_PYTHON="no-such-python")
     assert (status, "no-such-python" in err) == (69, True)
     status, _, err = checkout.run(TOO_OLD="1")
-    assert (status, "3.11 or later" in err) == (69, True)
+    assert (status, "3.15 or later" in err) == (69, True)
+
+
+def test_without_a_recent_python_the_launcher_gives_the_command_that_installs_one(checkout):
+    for name in "python3", "python3.15":
+        (checkout.folder / "bin" / name).symlink_to("/bin/false")
+    status, _, err = checkout.run("--version", DNS_NODE_PYTHON="")
+    assert (status, f"{checkout.folder}/scripts/install-python" in err) == (69, True)
+    (checkout.folder / ".python/bin").mkdir(parents=True)
+    shutil.copy(checkout.folder / "fake-python", checkout.folder / ".python/bin/python3")
+    assert checkout.run("--version", DNS_NODE_PYTHON="")[0] == 0
 
 
 def test_the_launcher_works_through_a_link_from_another_directory(checkout, tmp_path_factory):

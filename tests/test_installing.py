@@ -12,18 +12,15 @@ import zipfile
 from contextlib import contextmanager
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
-from pathlib import Path
 
 import pytest
 
 from scripts.lib.lock_files import ROOT, versions
-from tests.needs import PYTHONS
+from tests.needs import SYSTEM_PYTHON
 
 pytestmark = pytest.mark.long
 
 SETUP = """
-[metadata]
-classifiers = Programming Language :: Python :: 3.11
 [options]
 install_requires = apple < 3
 [options.extras_require]
@@ -32,7 +29,7 @@ kerberos = kiwi
 """
 PROJECT = """
 build-system.requires = ["kiwi"]
-dependency-groups = {pip = ["kiwi"]}
+dependency-groups = {}
 """
 
 
@@ -58,7 +55,7 @@ class Machine:
         self.locks = self.checkout / "deploy/requirements"
         for folder in self.locks, self.checkout / "scripts/lib", self.checkout / "dns_node":
             folder.mkdir(parents=True)
-        for name in "dns-node", "scripts/lib/lock_files.py":
+        for name in "dns-node", ".python-version", "scripts/lib/lock_files.py":
             shutil.copy(ROOT / name, self.checkout / name)
         (self.checkout / "setup.cfg").write_text(SETUP)
         (self.checkout / "pyproject.toml").write_text(PROJECT)
@@ -211,15 +208,12 @@ def test_the_launcher_installs_the_locked_file_however_pip_is_configured(
 
 
 @pytest.mark.needs("venv")
-@pytest.mark.needs("pythons")
-def test_the_launcher_survives_a_change_of_pythons_version(machine):
+def test_the_launcher_replaces_an_environment_of_an_older_python(machine):
     machine.lock().check_returncode()
-    prefix = machine.home / "usr"
-    for python in PYTHONS:
-        prefix.unlink(missing_ok=True)
-        prefix.symlink_to(Path(python).parents[1])
-        assert machine.launch(DNS_NODE_PYTHON=str(prefix / "bin/python3")) == (0, "1")
-        assert machine.checkout.joinpath(".venv/bin/python").samefile(python)
+    venv = machine.checkout / ".venv"
+    machine.run(SYSTEM_PYTHON, "-m", "venv", "--without-pip", venv).check_returncode()
+    assert machine.launch() == (0, "1")
+    assert (venv / "bin/python").samefile(sys.executable)
 
 
 @pytest.mark.needs("venv")

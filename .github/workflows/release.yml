@@ -52,7 +52,7 @@ jobs:
           - {architecture: arm64, runner: ubuntu-24.04-arm}
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 60
-    # Debian 12 has the oldest Python that the packages support.  Buildah makes mounts, and can't
+    # Debian 12 has the oldest C library that the packages support.  Buildah makes mounts, and can't
     # keep its layers on the overlay file system of the container.
     container:
       image: rust:1.100-bookworm
@@ -64,7 +64,8 @@ jobs:
       - uses: actions/checkout@v5
         with: {persist-credentials: false}
       - run: git config --system --add safe.directory "$PWD"
-      - run: apt-get update && apt-get install -y buildah mmdebstrap python3-venv
+      - run: apt-get update && apt-get install -y buildah libkrb5-dev mmdebstrap python3-venv
+      - run: scripts/install-python
       - run: scripts/release --only ${{ matrix.architecture }}
       # Both jobs make these two.  scripts/publish writes the checksums of all files.
       - if: matrix.architecture != 'amd64'

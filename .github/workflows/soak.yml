@@ -41,7 +41,8 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with: {persist-credentials: false, fetch-depth: 0}
-      - run: sudo apt-get update && sudo apt-get install -y bind9-dnsutils dnsmasq-base nftables
+      - run: sudo apt-get update && sudo apt-get install -y bind9-dnsutils dnsmasq-base libkrb5-dev nftables
+      - run: scripts/install-python
       - run: sudo git config --system --add safe.directory '*'
       - run: sudo -E env "HOME=$HOME" "PATH=$PATH" scripts/test tests/image
         env:

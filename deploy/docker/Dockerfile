@@ -2,37 +2,44 @@
 #
 #   docker build -t dns-node .
 #
-# SYSTEM is an image of Debian 13.  If the checkout has a folder `wheels`, the wheel that
-# scripts/release has put there is used.  Otherwise, the wheel is built here, and takes its version
+# SYSTEM is an image of Debian 13.  If the checkout has a folder `wheels`, the wheels that
+# scripts/release has put there are used.  Otherwise, they are built here, and the version comes
 # from .git, which does not become part of the image.
 ARG SYSTEM=debian:trixie-slim
 
 FROM $SYSTEM AS build
 RUN apt-get update \
-    && apt-get install -y --no-install-recommends ca-certificates python3-pip python3-venv
+    && apt-get install -y --no-install-recommends ca-certificates python3-venv
 COPY . /src
 WORKDIR /src
 ENV PATH=/uv/bin:$PATH \
     SSL_CERT_FILE=/etc/ssl/certs/ca-certificates.crt \
     UV_BUILD_CONSTRAINT="/src/deploy/requirements/build.txt /src/deploy/requirements/manual.txt /src/deploy/requirements/node.js.txt"
-RUN python3 -m pip install --target /uv --require-hashes -r deploy/requirements/installer.txt
+RUN python3 scripts/install-python /opt/dns-node/python \
+    && /opt/dns-node/python/bin/python3 -m venv /uv \
+    && pip install --quiet --require-hashes -r deploy/requirements/installer.txt
 # This runs no shell script of the checkout, which may have lost its mode and line ends on Windows.
 RUN [ -d wheels ] || { \
-        apt-get install -y --no-install-recommends gcc git libc6-dev rustup \
+        apt-get install -y --no-install-recommends gcc git libc6-dev libkrb5-dev rustup \
         && rustup set profile minimal && rustup default 1.100 \
-        && uv build --python python3 --wheel --out-dir wheels \
+        && uv build --python /uv/bin/python --wheel --out-dir wheels \
+        && pip wheel --quiet --no-deps --require-hashes --wheel-dir wheels -r deploy/requirements/kerberos.txt \
         && ls dns_node/page/page.js dns_node/page/manual.zip; \
     }
 # Bytecode is checked by hash, because builders round or replace the times of files.
-RUN python3 -m venv --without-pip /opt/dns-node \
-    && uv pip install --python /opt/dns-node --no-deps --require-hashes -r deploy/requirements/run.txt \
-    && uv pip install --python /opt/dns-node --no-index wheels/dns_node-*.whl \
+RUN python=/opt/dns-node/python/bin/python3 \
+    && uv pip install --python $python --no-deps --require-hashes -r deploy/requirements/run.txt \
+    && uv pip install --python $python --no-index wheels/*.whl \
+    && mkdir /opt/dns-node/bin \
+    && ln -s ../python/bin/python3 /opt/dns-node/bin/python \
+    && ln -s python /opt/dns-node/bin/python3 \
+    && ln -s ../python/bin/dns-node /opt/dns-node/bin/dns-node \
     && find /opt/dns-node -type d -name test -prune -exec rm -rf {} + \
-    && /opt/dns-node/bin/python -m compileall -q -f --invalidation-mode checked-hash /opt/dns-node/lib
+    && $python -m compileall -q -f --invalidation-mode checked-hash /opt/dns-node/python/lib
 
 FROM $SYSTEM AS dns-node
 RUN apt-get update \
-    && apt-get install -y --no-install-recommends ca-certificates libstdc++6 python3 \
+    && apt-get install -y --no-install-recommends ca-certificates libgssapi-krb5-2 libstdc++6 \
     && rm -rf /var/lib/apt/lists/* /var/cache/* /var/log/* /usr/share/doc/* \
     && install -d -o 65532 -g 65532 -m 700 /var/lib/dns-node \
     && install -d -o 65532 -g 65532 /var/lib/fed

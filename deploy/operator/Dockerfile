@@ -1,10 +1,7 @@
 # The operator.  Build it in the root of the checkout:
 #
 #   docker build -t dns-node-operator -f deploy/operator/Dockerfile .
-#
-# kopf and lightkube use Python's default TLS context.  From Python 3.13 on, that rejects an API
-# server whose certificate authority lacks a key usage or a key identifier.
-ARG PYTHON=python:3.12-slim
+ARG PYTHON=python:3.15-slim
 
 FROM $PYTHON
 COPY deploy/requirements/operator.txt /operator/requirements.txt

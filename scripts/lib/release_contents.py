@@ -46,10 +46,17 @@ def debian_packages(root: Path) -> Iterator[Package]:
 
 def python_packages(root: Path) -> Iterator[Package]:
     """Yield the packages of Python that dns-node brings along."""
-    places = [str(path) for path in root.glob("opt/dns-node/lib/python3*/site-packages")]
+    places = [str(path) for path in root.glob("opt/dns-node/python/lib/python3*/site-packages")]
     for found in distributions(path=places):
         if found.name != "dns-node":
             yield "pypi", found.name.lower().replace("_", "-"), found.version
+
+
+def conda_packages(root: Path) -> Iterator[Package]:
+    """Yield Python and its libraries, each of which has a folder with its licence."""
+    for folder in root.glob("opt/dns-node/python/share/licenses/*"):
+        name, version, _ = folder.name.rsplit("-", 2)
+        yield "conda", name, version
 
 
 def crates() -> Iterator[Package]:
@@ -81,5 +88,5 @@ def manual_packages() -> Iterator[Package]:
 if __name__ == "__main__":
     release, image = sys.argv[1], Path(sys.argv[2])
     inside = {*debian_packages(image), *python_packages(image), *crates(), *page_packages()}
-    inside.update(manual_packages())
+    inside.update(manual_packages(), conda_packages(image))
     print(json.dumps(bill_of_materials(release, inside), indent=1))

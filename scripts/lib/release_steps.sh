@@ -4,7 +4,6 @@
 source=$work/source
 locks=$source/deploy/requirements
 DEBIAN_GLIBC=2_34 # as in deploy/debian/control
-PYTHONS="3.11 3.12 3.13 3.14 3.15"
 
 say() { printf '%s\n' "scripts/release: $*" >&2; }
 
@@ -40,34 +39,42 @@ build_python_packages() {
     done
 }
 
-# Fills the environment $1 for all versions of Python: each finds its own extension modules by
-# their names.  Only pysyncobj, which is pure Python, comes without a wheel.
-fill_environment() {
-    packages=$1/lib/python3.11/site-packages
-    for python in $PYTHONS; do
-        python -m uv pip install --quiet --python "$(command -v python)" --python-version "$python" \
-            --python-platform "$machine-manylinux_$DEBIAN_GLIBC" --target "$built/$python" \
-            --only-binary :all: --no-binary pysyncobj --build-constraints "$locks/build.txt" \
-            --require-hashes --no-deps --requirement "$locks/run.txt"
-        cp -rlf "$built/$python"/* "$packages/"
-        [ "$python" = 3.11 ] || ln -s python3.11 "$1/lib/python$python"
-    done
-    twice=$(cd "$packages" && printf '%s\n' *.dist-info | cut -d - -f 1 | sort | uniq -d)
-    [ -z "$twice" ] || { say "run.txt must have one version for all Pythons of: $twice"; exit 1; }
-    python -m zipfile -e "$wheel" "$packages"
-    rm -rf "${packages:?}/bin"
-    find "$1" -type d -name test -prune -exec rm -rf {} +
+# PyPI has no wheel of gssapi for Linux.  This one uses the Kerberos library of the system.
+build_kerberos_wheel() {
+    python -m pip wheel --quiet --no-deps --require-hashes --wheel-dir "$built/kerberos" \
+        --requirement "$locks/kerberos.txt"
 }
 
+# Installs Python, the libraries and the node in $1, to run in /opt/dns-node.  Only pysyncobj, which
+# is pure Python, comes without a wheel.
+fill_environment() {
+    python "$source/scripts/install-python" "$1/python" --prefix /opt/dns-node/python
+    mkdir "$1/bin"
+    ln -s ../python/bin/python3 "$1/bin/python"
+    packages=$1/python/lib/python$(cat "$source/.python-version")/site-packages
+    python -m uv pip install --quiet --python "$(command -v python)" --link-mode copy \
+        --python-platform "$machine-manylinux_$DEBIAN_GLIBC" --target "$packages" \
+        --only-binary :all: --no-binary pysyncobj --build-constraints "$locks/build.txt" \
+        --require-hashes --no-deps --requirement "$locks/run.txt"
+    for each_wheel in "$wheel" "$built"/kerberos/*.whl; do
+        python -m zipfile -e "$each_wheel" "$packages"
+    done
+    if grep -rlE --include='*.so' 'GLIBC_2\.(3[5-9]|[4-9][0-9])' "$packages/gssapi" >&2; then
+        say "these files need a newer C library than Debian 12 has; build the package there"
+        exit 1
+    fi
+    rm -rf "${packages:?}/bin" "$packages/.lock"
+    find "$packages" -type d -name test -prune -exec rm -rf {} +
+}
+
+# Only for this machine's architecture.
 build_debian_package() (
     cd "$source"
     root=$work/$architecture/debian
     opt=$root/opt/dns-node
-    mkdir -p "$opt/bin" "$opt/lib/python3.11/site-packages" "$root/DEBIAN" "$root/etc/dns-node" \
+    mkdir -p "$opt" "$root/DEBIAN" "$root/etc/dns-node" \
         "$root/usr/bin" "$root/usr/lib/systemd/system" "$root/usr/share/doc/dns-node"
     fill_environment "$opt"
-    ln -s /usr/bin/python3 "$opt/bin/python"
-    printf 'home = /usr/bin\ninclude-system-site-packages = false\n' >"$opt/pyvenv.cfg"
     install -m755 deploy/debian/dns-node "$opt/bin/"
     ln -s /opt/dns-node/bin/dns-node "$root/usr/bin/dns-node"
     install -m644 deploy/dns-node.service deploy/dns-node@.service "$root/usr/lib/systemd/system/"
@@ -87,8 +94,8 @@ build_debian_package() (
         "$dist/dns-node_${version}_$architecture.deb"
 )
 
-# Puts the wheel where the Dockerfile looks for it.
-add_wheel_to_source() {
+# Puts the wheels where the Dockerfile looks for them.
+add_wheels_to_source() {
     mkdir "$source/wheels"
-    cp "$wheel" "$source/wheels/"
+    cp "$wheel" "$built"/kerberos/*.whl "$source/wheels/"
 }

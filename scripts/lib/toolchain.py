@@ -3,25 +3,23 @@
     toolchain.py plan FOLDER TOOL...       says what would be downloaded, or fails and says why not
     toolchain.py install FOLDER TOOL...    unpacks the tools, with their programs in FOLDER/bin
 
-A TOOL is `rust` or `cc`. The packages come from conda-forge, and are checked against the checksums
-in deploy/requirements. All files stay in FOLDER, so deleting it frees all the room.
+A TOOL is `rust` or `cc`. The packages are checked against the checksums in
+deploy/requirements. All files stay in FOLDER, so deleting it frees all the room.
 """
 
-import hashlib
-import os
 import platform
 import re
 import shutil
-import subprocess
 import sys
+import tarfile
 from collections.abc import Collection
 from pathlib import Path
 from typing import NamedTuple
+lazy import asyncio
 
 from dns_node.config.cgroups import Cgroups
+from scripts.lib.downloads import download, exit_at_once, install_rattler, locked_packages
 
-ROOT = Path(__file__).resolve().parents[2]
-LOCKS = ROOT / "deploy" / "requirements"
 TOOL_NAMES = {"rust": "Rust", "cc": "a C compiler"}
 MIB, GIB = 1 << 20, 1 << 30
 
@@ -31,7 +29,6 @@ FREE_DISK_OCTETS_MIN = 2 * GIB
 """The build takes 1.2 GiB. The nodes refuse changes if their disk is nearly full."""
 OTHER_DOWNLOADS_OCTETS = 30 * MIB
 """The size of py-rattler and of the crates."""
-DOWNLOAD_TIMEOUT_S = 3600
 
 UNUSED_FILES = re.compile(
     r"""(share|man|etc)/
@@ -44,14 +41,6 @@ UNUSED_FILES = re.compile(
     """,
     re.VERBOSE,
 )
-
-
-class Package(NamedTuple):
-    """A line of the lock file. *file* is a path in the channel."""
-
-    size_octets: int
-    sha256: str
-    file: str
 
 
 class Machine(NamedTuple):
@@ -69,14 +58,6 @@ def this_machine(folder: Path) -> Machine:
     has_glibc = platform.libc_ver()[0] == "glibc"
     free_disk_octets = shutil.disk_usage(folder.parent).free
     return Machine(processor, has_glibc, Cgroups().memory_octets(), free_disk_octets)
-
-
-def locked_packages(processor: str, tools: Collection[str]) -> list[Package]:
-    """Return the packages of *tools*; none if there is no lock file for *processor*."""
-    lock = LOCKS / f"toolchain-{processor}.lock"
-    lines = map(str.split, lock.read_text().splitlines() if lock.exists() else ())
-    rows = (words[1:] for words in lines if words and words[0] in tools)
-    return [Package(int(size), sha256, file) for size, sha256, file in rows]
 
 
 def find_obstacle(machine: Machine) -> str | None:
@@ -101,18 +82,26 @@ def plan(folder: Path, tools: Collection[str]) -> int:
         return 1
     packages = locked_packages(machine.processor, tools)
     size_octets = OTHER_DOWNLOADS_OCTETS + sum(each.size_octets for each in packages)
-    print(f"{names} from conda-forge ({size_octets // MIB} MiB)")
+    print(f"{names} ({size_octets // MIB} MiB)")
     return 0
 
 
-async def unpack(archive: Path, sha256: str, folder: Path) -> None:
-    """Unpack the files of *archive* that the build uses. Raises ValueError, and unpacks nothing, if
-    the archive has another checksum than *sha256*."""
+def unpack_rust(archive: Path, folder: Path) -> None:
+    """Unpack the files that the build uses from a release of one of Rust's components."""
+
+    def choose(member: tarfile.TarInfo, place: str) -> tarfile.TarInfo | None:
+        name = "/".join(member.name.split("/")[2:])  # Without the release and the component.
+        is_used = name and not UNUSED_FILES.match(name)
+        return tarfile.data_filter(member.replace(name=name), place) if is_used else None
+
+    with tarfile.open(archive) as tar:
+        tar.extractall(folder, filter=choose)
+
+
+async def unpack(archive: Path, folder: Path) -> None:
+    """Unpack the files that the build uses from the conda package *archive*."""
     from rattler.package_streaming import PackageArchive
 
-    with archive.open("rb") as file:
-        if hashlib.file_digest(file, "sha256").hexdigest() != sha256:
-            raise ValueError(f"{archive.name} does not have the locked checksum")
     async for entry in (await PackageArchive.from_path(archive)).stream():
         if UNUSED_FILES.match(entry.name):
             continue
@@ -125,35 +114,17 @@ async def unpack(archive: Path, sha256: str, folder: Path) -> None:
             path.chmod(0o755)  # The library does not tell the modes.
 
 
-async def download(packages: list[Package], folder: Path) -> None:
-    """Download and unpack *packages*, one at a time."""
-    from rattler import Channel
-    from rattler.networking import Client
-    from rattler.package_streaming import download_to_path
-
-    client = Client.default_client(timeout=DOWNLOAD_TIMEOUT_S)
-    for package in packages:
-        archive = folder / Path(package.file).name
-        await download_to_path(client, Channel("conda-forge").base_url + package.file, archive)
-        await unpack(archive, package.sha256, folder)
-        archive.unlink()
-
-
-def install_rattler(folder: Path) -> None:
-    """Make py-rattler importable from *folder*. Raises CalledProcessError."""
-    pip = sys.executable, "-m", "pip", "install", "--no-cache-dir", "--no-user"
-    options = "--target", folder, "--require-hashes"
-    subprocess.run([*pip, *options, "-r", LOCKS / "toolchain.txt"], check=True)
-    sys.path.append(str(folder))
-
-
 def install(folder: Path, tools: Collection[str]) -> int:
     """Put *tools* into *folder*, and return the exit status."""
-    import asyncio
-
     machine = this_machine(folder)
     install_rattler(folder / "python")
-    asyncio.run(download(locked_packages(machine.processor, tools), folder))
+    for package in locked_packages(machine.processor, tools):
+        archive = download(package, folder)
+        if package.is_conda:
+            asyncio.run(unpack(archive, folder))
+        else:
+            unpack_rust(archive, folder)
+        archive.unlink()
     if "cc" in tools:
         for name, program in ("cc", "gcc"), ("ar", "ar"):
             (folder / "bin" / name).symlink_to(f"{machine.processor}-conda-linux-gnu-{program}")
@@ -162,7 +133,4 @@ def install(folder: Path, tools: Collection[str]) -> int:
 
 if __name__ == "__main__":
     command = {"plan": plan, "install": install}[sys.argv[1]]
-    status = command(Path(sys.argv[2]), sys.argv[3:])
-    # Skip Python's finalization, during which a thread of py-rattler can crash the process.
-    sys.stdout.flush()
-    os._exit(status)
+    exit_at_once(command(Path(sys.argv[2]), sys.argv[3:]))

@@ -1,5 +1,5 @@
 """A program that imports all modules of the package in its first argument, and all libraries that
-their functions import later.  It prints the names that can't be imported.  Further arguments name
+they import later.  It prints the names that can't be imported.  Further arguments name
 modules that have to come first."""
 
 import importlib
@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 
 _LATE_IMPORT = re.compile(
-    r"^ +(?:import ([\w.]+)(?:$| as |  #)|from ([\w.]+) import )", re.MULTILINE
+    r"^(?: +|lazy )(?:import ([\w.]+)(?:$| as |  #)|from ([\w.]+) import )", re.MULTILINE
 )
 
 if __name__ == "__main__":

@@ -14,17 +14,16 @@ from dns_node.transports.native_core import BUILT
 from tests.artifacts.dockerfile import Installation, build_image
 from tests.artifacts.system import PATH, Process, System, package_names, run
 from tests.end_to_end.cluster import ROOT
-from tests.needs import PYTHONS
 
-AGES = ("oldest", "newest")
 _STEPS = """
 . "$home/scripts/lib/release_steps.sh"
 choose "$(dpkg --print-architecture)"
 export_source
 cp -r "$home/dns_node/page" "$source/dns_node/"
 build_python_packages
+build_kerberos_wheel
 build_debian_package
-add_wheel_to_source
+add_wheels_to_source
 """
 
 
@@ -37,9 +36,10 @@ class Release:
     debian_package: Path
 
 
-def find_python(age: str) -> Path:
-    """Return the oldest or the newest supported Python."""
-    return Path(PYTHONS[AGES.index(age)]).resolve()
+def install_python(folder: Path) -> Path:
+    """Install Python in *folder* as a user does, and return the program."""
+    run(sys.executable, ROOT / "scripts/install-python", folder)
+    return (folder / "bin/python3").resolve()
 
 
 def build_release(folder: Path) -> Release:
@@ -52,7 +52,7 @@ def build_release(folder: Path) -> Release:
         "DPKG_DEB_COMPRESSOR_TYPE": "none",
     }  # fmt: skip
     run("sh", "-euc", _STEPS, env={**os.environ, **variables})
-    (wheel,), (package,) = folder.glob("source/wheels/*"), folder.glob("dist/*.deb")
+    (wheel,), (package,) = folder.glob("source/wheels/dns_node*"), folder.glob("dist/*.deb")
     return Release(folder / "source", wheel, package)
 
 
@@ -73,9 +73,9 @@ def install_wheel(release: Release, folder: Path, python: Path) -> Installation:
     return _as_service(system, deploy / "dns-node.service")
 
 
-def install_debian_package(release: Release, folder: Path, python: Path) -> Installation:
+def install_debian_package(release: Release, folder: Path, _python: Path) -> Installation:
     """Install the package with dpkg, after the packages that it depends on."""
-    system = System(folder, python)
+    system = System(folder)
     system.install(package_names(run("dpkg-deb", "--field", release.debian_package, "Depends")))
     os.link(release.debian_package, system.path("/root/new.deb"))
     system.build("dpkg --force-unsafe-io --install /root/new.deb")

@@ -23,6 +23,8 @@ _UNUSED = re.compile(r"/usr/share/(doc|info|locale|man|bash-completion)/|/gconv/
 _FOR_DOWNLOADS = (
     "/etc/hosts", "/etc/resolv.conf", "/etc/pip.conf", "/etc/ssl/certs/ca-certificates.crt",
 )  # fmt: skip
+_DOWNLOADS = Path.home() / ".cache/dns-node"
+"""The cache of scripts/install-python."""
 _DOWNLOAD_VARIABLE = re.compile(r"(PIP|UV)_\w*INDEX\w*|\w+_proxy", re.IGNORECASE)
 
 
@@ -68,7 +70,7 @@ class Process:
 class System:
     """A new system in the folder *root*, for which the package python3 is the program *python*."""
 
-    def __init__(self, root: Path, python: Path):
+    def __init__(self, root: Path, python: Path | None = None):
         self.root, self._python = root, python
         self._installed: set[str] = set()
         for name in ("bin", "sbin", "lib", "lib64"):
@@ -140,6 +142,9 @@ class System:
         mounts = [self._share(each) for each in _FOR_DOWNLOADS if os.path.exists(each)]
         mounts.append(self._share(_uv_cache(), "rw"))
         mounts.append(self._add_compiler_cache())
+        if _DOWNLOADS.exists():
+            variables["XDG_CACHE_HOME"] = str(_DOWNLOADS.parent)
+            mounts.append(self._share(_DOWNLOADS))
         variables["PYTHONPATH"] = "/root/site"
         words = ["sh", "-ec", script]
         run(*self._enter(mounts, process.folder, variables | process.variables, words))
@@ -176,7 +181,9 @@ class System:
             ["--bind", self.root, self.root],
             ["-t", "proc", "proc", self.path("/proc")],
             # These leave out the time zones and certificates that are installed beside the Python.
-            *map(self._share, (self._python, self._python.parents[1] / "lib")),
+            *map(
+                self._share, (self._python, self._python.parents[1] / "lib") if self._python else ()
+            ),
             *(self._share(f"/dev/{name}", "rw") for name in ("null", "urandom")),
             *mounts,
         ]

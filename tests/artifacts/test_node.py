@@ -1,4 +1,4 @@
-"""The wheel, the Debian package and the image each run a node, on the oldest and the newest Python.
+"""The wheel, the Debian package and the image each run a node.
 
 A node has its own user, a read-only root, only the declared dependencies, and a network without a
 way out.
@@ -12,7 +12,6 @@ import ssl
 from contextlib import closing
 from datetime import UTC, datetime, timedelta
 from http.client import HTTPSConnection
-from itertools import product
 from pathlib import Path
 
 import dns.message
@@ -25,9 +24,7 @@ from dns_node.version import describe_version
 from tests.artifacts import import_everything
 from tests.artifacts.dockerfile import Installation
 from tests.artifacts.installations import (
-    AGES,
     build_release,
-    find_python,
     install_debian_package,
     install_image,
     install_wheel,
@@ -43,15 +40,11 @@ from tests.resolver.pipeline.upstream import Upstream
 
 pytestmark = [
     pytest.mark.long,
-    pytest.mark.needs("root", "mounts", "netns", "pythons", "native"),
+    pytest.mark.needs("root", "mounts", "netns", "gssapi", "native"),
     pytest.mark.needs("adduser", "dpkg", "git", "openssl"),
 ]
 
 INSTALLERS = {"wheel": install_wheel, "debian": install_debian_package, "image": install_image}
-CASES = [  # The image brings its own Python, which is a recent one.
-    pytest.param(case, marks=pytest.mark.soak if case == ("image", "oldest") else ())
-    for case in product(INSTALLERS, AGES)
-]
 PYTHON = "/opt/dns-node/bin/python"
 DEADLINE_S = 120
 
@@ -145,11 +138,11 @@ def certificates(tmp_path_factory):
     return folder
 
 
-@pytest.fixture(scope="module", params=CASES, ids="-".join)
-def node(request, release, certificates, tmp_path_factory):
+@pytest.fixture(scope="module", params=INSTALLERS)
+def node(request, release, python, certificates, tmp_path_factory):
     """A running node that forwards queries to a mock."""
-    (artifact, age), folder = request.param, tmp_path_factory.mktemp("installed")
-    installed = INSTALLERS[artifact](release, folder / "root", find_python(age))
+    artifact, folder = request.param, tmp_path_factory.mktemp("installed")
+    installed = INSTALLERS[artifact](release, folder / "root", python)
     installed.system.write("/etc/authority.pem", (certificates / "ca.pem").read_text())
     with Namespace() as network, network.inside(Upstream) as upstream:
         if artifact == "image":  # Docker does the same.
@@ -180,20 +173,32 @@ def test_it_runs_without_root_on_a_read_only_file_system(node):
 
 
 def test_its_modules_are_compiled_because_the_node_could_not_save_them(node):
-    assert any(node.installed.system.root.glob("opt/*/lib/*/*/dns_node/wire/__pycache__/*.pyc"))
+    assert any(
+        node.installed.system.root.glob("opt/**/site-packages/dns_node/wire/__pycache__/*.pyc")
+    )
 
 
 def test_it_has_the_version_of_the_commit(node):
     assert describe_version() in node.run(node.program, "--version")
 
 
-def test_it_has_every_module_and_all_libraries_except_the_optional_one(node):
-    (package,) = {p.resolve() for p in node.installed.system.root.glob("opt/*/lib/*/*/dns_node")}
+def test_it_has_every_module_and_only_the_wheel_lacks_kerberos(node):
+    (package,) = {
+        p.resolve() for p in node.installed.system.root.glob("opt/**/site-packages/dns_node")
+    }
     files = run("git", "ls-tree", "-r", "--name-only", "HEAD", cwd=ROOT / "dns_node").splitlines()
     needed = [name for name in files if not name.endswith((".pyi", "DESIGN.md"))]
     assert [name for name in needed if not (package / name).exists()] == []
     program = Path(import_everything.__file__).read_text()
-    assert node.run(PYTHON, "-c", program, "dns_node").split() == ["gssapi"]
+    is_bundled = node.installed.system.path("/opt/dns-node/python").exists()
+    assert node.run(PYTHON, "-c", program, "dns_node").split() == ([] if is_bundled else ["gssapi"])
+
+
+def test_its_python_trusts_the_authorities_of_the_system(node):
+    if node.installed.system.path("/opt/dns-node/python").exists():
+        node.installed.system.write("/etc/ssl/certs/ca-certificates.crt", "the system's")
+        program = "import ssl; print(open(ssl.get_default_verify_paths().openssl_cafile).read())"
+        assert node.run(PYTHON, "-c", program) == "the system's\n"
 
 
 def test_it_answers_natively_with_an_added_record(node):

@@ -8,7 +8,6 @@ from ruamel.yaml import YAML
 
 from tests.artifacts import import_everything
 from tests.artifacts.dockerfile import build_image
-from tests.artifacts.installations import AGES, find_python
 from tests.artifacts.system import run
 from tests.deploy.conftest import operated, start  # noqa: F401
 from tests.end_to_end import dns_client
@@ -18,23 +17,22 @@ from tests.end_to_end.waiting import eventually
 
 pytestmark = [
     pytest.mark.long,
-    pytest.mark.needs("root", "mounts", "pythons", "dpkg", "etcd", "kube-apiserver"),
+    pytest.mark.needs("root", "mounts", "dpkg", "etcd", "kube-apiserver"),
 ]
 
 
-@pytest.fixture(scope="module", params=AGES)
-def image(request, tmp_path_factory):
-    """The operator's image, from a checkout with umask 077.  One case has no symbolic links."""
+@pytest.fixture(scope="module")
+def image(python, tmp_path_factory):
+    """The operator's image, from a checkout with umask 077 and without symbolic links."""
     folder = tmp_path_factory.mktemp("image")
     context = folder / "context"
     shutil.copytree(ROOT / "deploy", context / "deploy", symlinks=True)
-    if request.param == "newest":
-        for link in filter(Path.is_symlink, list(context.rglob("*"))):
-            target = link.readlink()
-            link.unlink()
-            link.write_text(str(target))  # Git does this on Windows.
+    for link in filter(Path.is_symlink, list(context.rglob("*"))):
+        target = link.readlink()
+        link.unlink()
+        link.write_text(str(target))  # Git does this on Windows.
     run("chmod", "-R", "go=", context)
-    yield build_image(context, "deploy/operator/Dockerfile", folder, find_python(request.param))
+    yield build_image(context, "deploy/operator/Dockerfile", folder, python)
     shutil.rmtree(folder)
 
 

@@ -5,11 +5,10 @@ import shutil
 
 import pytest
 
-from tests.artifacts.installations import find_python
 from tests.artifacts.system import System, run
 from tests.end_to_end.cluster import ROOT
 
-pytestmark = [pytest.mark.long, pytest.mark.needs("root", "mounts", "pythons", "adduser", "dpkg")]
+pytestmark = [pytest.mark.long, pytest.mark.needs("root", "mounts", "adduser", "dpkg")]
 
 CONFIG = "/etc/dns-node/dns-config.json"
 CONTROL = "Package: dns-node\nVersion: {}\nArchitecture: all\nMaintainer: none\nDescription: none\n"
@@ -35,7 +34,7 @@ def install_this_release(system):
 
 @pytest.fixture
 def system(tmp_path):
-    made = System(tmp_path / "root", find_python("oldest"))
+    made = System(tmp_path / "root")
     made.install(["adduser"])
     made.path("/opt/dns-node").mkdir(parents=True)
     yield made

@@ -27,7 +27,7 @@ CLIENT_TLS = {"transports/client_tls"}
         (r"SSL\.Context\(", {*CLIENT_TLS, "cluster/members/node_key"}),
         (r"urlopen|build_opener|HTTPSConnection|twisted\.web\.client", {"transports/http/client"}),
         # This module gives `requests` an adapter that calls our HTTP client.
-        (r"\n *(import|from) (requests|urllib3)\b", {"features/certificates/authority"}),
+        (r"\n *(lazy )?(import|from) (requests|urllib3)\b", {"features/certificates/authority"}),
     ],
 )
 def test_memory_files_and_client_tls_contexts_are_each_made_in_one_place(pattern, owners):

@@ -33,7 +33,7 @@ def test_the_bill_of_materials_lists_what_is_in_the_image(tmp_path):
         "Package: libc6\nStatus: install ok installed\nVersion: 2.41-12\nDescription: C\n more: x\n"
         "\nPackage: gone\nStatus: deinstall ok config-files\nVersion: 1\n"
     )
-    info = tmp_path / "opt/dns-node/lib/python3.13/site-packages/ruamel_yaml-0.18.dist-info"
+    info = tmp_path / "opt/dns-node/python/lib/python3.15/site-packages/ruamel_yaml-0.18.dist-info"
     info.mkdir(parents=True)
     (info / "METADATA").write_text("Metadata-Version: 2.1\nName: ruamel.yaml\nVersion: 0.18\n")
     found = {*debian_packages(tmp_path), *python_packages(tmp_path)}

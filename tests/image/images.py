@@ -75,6 +75,9 @@ class Images:
         variables = os.environ | {"CARGO": str(cargo), "BUILT_MODULE": str(BUILT)}
         options = "--wheel --out-dir wheels --build-constraints deploy/requirements/build.txt"
         uv("build", "--python", sys.executable, *options.split(), cwd=self._clone, env=variables)
+        if has_native:  # The earlier image has no Kerberos either.
+            lock = "deploy/requirements/kerberos.txt"
+            run(sys.executable, "-m", "pip", "wheel", "-w", "wheels", "-r", lock, cwd=self._clone)
 
     def _add_test_layer(self, image: str, tag: str) -> None:
         """Derive an image whose resolver asks only the mock root server."""

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from dns_node.processes.supervisor.supervisor import HOLD_S, Incidents
+from dns_node.processes.supervisor.supervisor import INCIDENT_HOLD_S, Incidents
 from dns_node.system.memory_use import MemoryUse
 from dns_node.system.out_of_memory import REPORT, OomKills
 from dns_node.system.restart_backoff import STABLE_S, RestartBackoff
@@ -99,7 +99,7 @@ def test_repeated_deaths_and_a_lack_of_memory_are_incidents_that_end():
     count += 1
     incidents.note_death("worker 1", -signal.SIGKILL, 1100.0)
     assert incidents.current(1101.0).keys() == {"deaths", "memory"}
-    assert not incidents.current(1100.0 + HOLD_S)
+    assert not incidents.current(1100.0 + INCIDENT_HOLD_S)
 
 
 def test_restarts_back_off_if_a_process_dies_every_minute_until_it_is_stable():

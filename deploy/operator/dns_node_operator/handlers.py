@@ -13,7 +13,7 @@ from lightkube import ApiError
 from lightkube.generic_resource import create_namespaced_resource
 from lightkube.types import PatchType
 
-from dns_node_operator import records, registrations, settings
+from dns_node_operator import records, registrations, settings, tls
 from dns_node_operator.cluster_secrets import Refused
 from dns_node_operator.clusters import apply_settings, create_zone
 from dns_node_operator.handling import AGAIN_S, GROUP, THREADS, VERSION, client, later, node, tell
@@ -29,6 +29,7 @@ Zone = create_namespaced_resource(GROUP, VERSION, "DNSZone", "dnszones")
 @kopf.on.startup()
 async def start(settings: kopf.OperatorSettings, memo: kopf.Memo, **_: Any) -> None:
     """Configure kopf, and start the controller for records."""
+    tls.accept_plain_authorities()
     settings.execution.max_workers = THREADS
     logging.getLogger("httpx2").setLevel(logging.WARNING)  # It logs every request of lightkube.
     memo.records = RecordController()

@@ -28,7 +28,7 @@ ROSTER_EVERY_S = 1.0
 POLL_EVERY_S = 2.0
 GREETING = "greeting"
 """The kind of the frame that asks a peer to report its state again."""
-REMEMBERED = 4096
+DIGESTS_REMEMBERED = 4096
 
 Digest = tuple[int, bytes]
 """(applied index, digest of the store after it)."""
@@ -45,7 +45,7 @@ class Digests:
         self.alarms: dict[str, str] = {}
         """Member -> description of the difference."""
         self.newest: Digest = (0, b"")
-        self._own: FIFOCache[int, bytes] = FIFOCache(REMEMBERED)
+        self._own: FIFOCache[int, bytes] = FIFOCache(DIGESTS_REMEMBERED)
         self._ahead: dict[str, Digest] = {}
 
     def restart(self, own: Iterable[Digest]) -> None:

@@ -16,12 +16,12 @@ LEADER_SILENT_S = 2.0
 ENTRIES_IN_FLIGHT = 8
 """Maximum number of entries that a leader has appended but not yet applied. Without this limit,
 slow commands would pile up in the log, and later commands would wait for all of them."""
-GROWTH = 4
+BATCH_GROWTH = 4
 """Factor by which the minimum batch size grows with each entry in flight, since an entry costs as
 much as ten commands. A batch must also be as large as all batches in flight together, up to
-`ENOUGH` commands."""
-ENOUGH = 64
-TIMEOUT_S = 0.03
+`BATCH_ENOUGH` commands."""
+BATCH_ENOUGH = 64
+BATCH_TIMEOUT_S = 0.03
 """Maximum delay for a batch below the minimum size. The timeout keeps the pipeline filled on slow
 disks and networks."""
 
@@ -43,8 +43,10 @@ class BatchPolicy:
         """
         if not waiting or in_flight >= ENTRIES_IN_FLIGHT:
             return False
-        needed = max(GROWTH**in_flight, min(ENOUGH, sum(islice(self._sizes, in_flight))))
-        if waiting < needed and now_s - self._appended_s < TIMEOUT_S:
+        needed = max(
+            BATCH_GROWTH**in_flight, min(BATCH_ENOUGH, sum(islice(self._sizes, in_flight)))
+        )
+        if waiting < needed and now_s - self._appended_s < BATCH_TIMEOUT_S:
             return False
         self._appended_s = now_s
         self._sizes.appendleft(waiting)

@@ -2,7 +2,6 @@
 `gssapi`. A server needs only its keytab for that, and never contacts the KDC."""
 
 import os
-import sys
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
@@ -14,8 +13,6 @@ from dns_node.wire.codes import BADSIG
 from dns_node.wire.rrset import WireName
 from dns_node.wire.tsig import Tsig, TsigError, compose_tsig
 
-SYSTEM_PACKAGES: Final = "/usr/lib/python3/dist-packages"
-"""Where Debian installs `python3-gssapi`. PyPI has no wheel of it for Linux."""
 REPLAY_CACHE: Final = "kerberos.rcache"
 """The file in the data directory in which Kerberos remembers the tokens of the last minutes."""
 PRINCIPAL_OCTETS_MAX: Final = 255
@@ -33,18 +30,13 @@ class MismatchError(KerberosError):
     """A ticket does not fit this node's keytab or clock."""
 
 
-def load_library(system_packages: str = SYSTEM_PACKAGES) -> Any:
-    """Return the low-level interface of `gssapi`, from the node's environment or else from
-    *system_packages*. Raises KerberosError if it is not installed."""
-    # Only for this import, so that no other optional library comes from the system.
-    sys.path.append(system_packages)
+def load_library() -> Any:
+    """Return the low-level interface of `gssapi`. Raises KerberosError if it is not installed."""
     try:
         from gssapi import raw
     except ImportError as error:
         what = f"the Python package gssapi can't be loaded ({error})"
         raise KerberosError(f"{what}; docs/guides/kerberos.md says how to install it") from None
-    finally:
-        sys.path.remove(system_packages)
     return raw
 
 

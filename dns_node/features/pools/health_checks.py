@@ -81,7 +81,7 @@ PUBLISHING_S: Final = 1.0
 """Time budget for one round of publishing; the remaining changes wait for fresh reports."""
 
 _log = logging.getLogger("dns_node.pools")
-OPEN_MAX: Final = 3
+OPEN_REQUESTS_MAX: Final = 3
 """Maximum number of outstanding requests per node."""
 
 
@@ -115,7 +115,7 @@ class PoolQuestions:
         return {node: found.get(node, NO_ANSWER) for node in nodes}
 
     async def _ask_one(self, node: str, octets: bytes) -> Report | str:
-        if self._open[node] >= OPEN_MAX:
+        if self._open[node] >= OPEN_REQUESTS_MAX:
             return NO_ANSWER
         self._open[node] += 1
         try:

@@ -72,9 +72,9 @@ LINGER_S: Final = 2.0
 """Time for which the process outlasts the last key or rule, to refuse the updates in progress."""
 
 _MODULE: Final = "dns_node.features.transfers.processes.process"
-INTERVAL_S: Final = 0.05
+CATCH_UP_INTERVAL_S: Final = 0.05
 """Minimum average time between two catch-ups."""
-BURST: Final = 20
+CATCH_UP_BURST: Final = 20
 """Number of catch-ups that need not wait after a quiet time."""
 
 _log = logging.getLogger("dns_node.exchange")
@@ -110,14 +110,16 @@ class LimitedCatchUps:
         with suppress(OSError):
             while True:
                 self.queue.hold(partial(_reply, self._socket.accept()))
-        self._reactor.callLater(INTERVAL_S, self._socket.watch)
+        self._reactor.callLater(CATCH_UP_INTERVAL_S, self._socket.watch)
 
     def _schedule(self, done: CaughtUp) -> None:
         async def run() -> None:
             done(await self._catch_up())
 
         now_s = self._reactor.seconds()
-        self._due_s = max(self._due_s, now_s - BURST * INTERVAL_S) + INTERVAL_S
+        self._due_s = (
+            max(self._due_s, now_s - CATCH_UP_BURST * CATCH_UP_INTERVAL_S) + CATCH_UP_INTERVAL_S
+        )
         self._reactor.callLater(max(self._due_s - now_s, 0), lambda: ensureDeferred(run()))
 
 

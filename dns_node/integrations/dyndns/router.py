@@ -53,7 +53,7 @@ _ERROR_STATUSES: Final = {
 }
 """The HTTP status of each failure, if `http.dyndns_error_status` is on."""
 _CHALLENGE: Final = (("WWW-Authenticate", 'Basic realm="dyndns2"'),)
-NAMES_MAX: Final = 1000
+PREFIX_NAMES_MAX: Final = 1000
 """Maximum number of names below the name of a router."""
 
 
@@ -90,10 +90,10 @@ def _find_hosts(
     """Yield the nodes with AAAA records at and below *router*, except pools, ALIAS records and
     delegations. Raises DynDnsError if there are too many names."""
     apex, header = zone
-    following = islice(snapshot.walk(header.zone_id, router), NAMES_MAX + 1)
+    following = islice(snapshot.walk(header.zone_id, router), PREFIX_NAMES_MAX + 1)
     nodes = dict(takewhile(lambda each: is_subdomain(each[0], router), following))
-    if len(nodes) > NAMES_MAX:
-        why = f"A prefix applies to at most {NAMES_MAX} names, and {name_text(router)} has more."
+    if len(nodes) > PREFIX_NAMES_MAX:
+        why = f"A prefix applies to at most {PREFIX_NAMES_MAX} names, and {name_text(router)} has more."
         raise DynDnsError("numhost", why)
     nodes[router] = snapshot.node(header.zone_id, router) or {}
     pools = header.overlay(POOLS)

@@ -49,7 +49,7 @@ _PREFLIGHT: Final = (
     ("Access-Control-Allow-Methods", "GET, POST, DELETE"),
     ("Access-Control-Allow-Headers", "Content-Type, X-FTL-SID, X-FTL-CSRF, sid"),
 )
-VALIDITY_S: Final = 300
+SESSION_VALIDITY_S: Final = 300
 """The lifetime that clients are told. After a restart of the node, Homepage keeps sending its lost
 session id for this long."""
 GRACE_S: Final = 30
@@ -69,7 +69,9 @@ class Sessions:
 
     def __init__(self, seconds: Callable[[], float], rng: Random):
         self._rng = rng
-        self._open: TTLCache[str, _Session] = TTLCache(SESSIONS_MAX, VALIDITY_S + GRACE_S, seconds)
+        self._open: TTLCache[str, _Session] = TTLCache(
+            SESSIONS_MAX, SESSION_VALIDITY_S + GRACE_S, seconds
+        )
         """By the hash of the session id, the oldest first."""
 
     def begin(self, token: str, address: str) -> str:
@@ -165,7 +167,7 @@ class PiholeRouter:
         sid = self._sessions.begin(token, call.actor.address)
         # Dashy insists on a CSRF token. It protects only cookies, which these paths ignore.
         session = {"valid": True, "totp": False, "sid": sid, "csrf": "unused"}
-        return {"session": {**session, "validity": VALIDITY_S}}
+        return {"session": {**session, "validity": SESSION_VALIDITY_S}}
 
     async def _end_session(self, call: Call) -> HttpReply:
         self._sessions.end(call.headers["sid"])

@@ -38,7 +38,7 @@ __all__ = ["EXIT_CONFIGURATION", "SupervisedNode", "run"]
 
 _HANDLED = (*STOPPING, *RELOADING, signal.SIGCHLD, out_of_memory.REPORT)
 _TERMINAL_CLOSED = "its terminal was closed. To prevent that, start it with nohup or as a service"
-HOLD_S: Final = 300.0
+INCIDENT_HOLD_S: Final = 300.0
 """How long an incident is reported."""
 
 DEATHS_MIN: Final = 3
@@ -80,7 +80,11 @@ class Incidents:
     def current(self, now_s: float) -> dict[str, str]:
         """Return the texts of the current incidents, by kind. Call this regularly."""
         self._oom_kills.forget_old(now_s)
-        return {kind: text for kind, (text, at_s) in self._latest.items() if now_s < at_s + HOLD_S}
+        return {
+            kind: text
+            for kind, (text, at_s) in self._latest.items()
+            if now_s < at_s + INCIDENT_HOLD_S
+        }
 
 
 def run(world: World, launch: SupervisedNode, files: PrivateFiles) -> int:

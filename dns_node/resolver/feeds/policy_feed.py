@@ -58,7 +58,7 @@ from dns_node.transports.host_lookup import FallbackResolver
 from dns_node.wire.names import parse_name
 lazy from dns_node.resolver.feeds.zone_feeds import make_zone_feeds
 
-OCTETS_MAX: Final = 8 << 20
+SERVICES_OCTETS_MAX: Final = 8 << 20
 
 
 class DefinitionsFeed(ListFeed):
@@ -75,7 +75,7 @@ class DefinitionsFeed(ListFeed):
             raise ValueError("its digest is wrong")
 
     def _install(self, packed: BinaryIO, last_digest: str) -> str:
-        with unpacked(packed, self.directory, OCTETS_MAX) as file:
+        with unpacked(packed, self.directory, SERVICES_OCTETS_MAX) as file:
             octets = file.read()
         digest = hashlib.sha256(octets).hexdigest()
         if digest != last_digest:

@@ -1,7 +1,7 @@
 """Queries that stay outstanding although no step of their resolution waits for them.
 
 They have lost a race (`hedging`), and only serve to measure their servers. Or they are *early*, and
-a later step will use their replies (`early_keys`).
+a later step will use their replies (`ask_zone`).
 """
 
 from dns_node.resolver.iterator.handover import Exchange

@@ -22,7 +22,7 @@ class Exchange(msgspec.Struct):
     one has arrived. If the core made it, the timeout of *ask* is the time that remains.
 
     *hedge_s*: the time at which another server is asked too. *is_early*: the query was sent ahead
-    of the step that needs it (`early_keys`).
+    of the step that needs it (`ask_zone`).
     """
 
     name_server: NameServer

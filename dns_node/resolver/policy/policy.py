@@ -35,10 +35,10 @@ from dns_node.wire.names import ROOT, ancestors
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import AAAA, ANY, CNAME, DNAME, HINFO, HTTPS, A
 
-TTL_MAX_S: Final = 300
+FILTERED_TTL_MAX_S: Final = 300
 """The longest time for which a filtered answer may be cached."""
-TTL_S: Final = 3600
-_HINFO: Final = RRset(HINFO, TTL_S, (b"\x07RFC8482\0",))
+HINFO_TTL_S: Final = 3600
+_HINFO: Final = RRset(HINFO, HINFO_TTL_S, (b"\x07RFC8482\0",))
 
 
 def answer_any(question: Question) -> Generator[Question, Decision, Decision]:
@@ -59,7 +59,7 @@ def answer_any(question: Question) -> Generator[Question, Decision, Decision]:
         first = own[:1] or outcome.answer[:1]
         return Answered(_with_answer(outcome, first), is_shared, decision.rule)
     owned = OwnedRRset(question.qname, _HINFO, Security.INSECURE)
-    return Answered(Outcome(NOERROR, (owned,), (), Security.INSECURE, TTL_S), is_shared)
+    return Answered(Outcome(NOERROR, (owned,), (), Security.INSECURE, HINFO_TTL_S), is_shared)
 
 
 def _with_answer(outcome: Outcome, answer: tuple[OwnedRRset, ...]) -> Outcome:
@@ -82,7 +82,7 @@ def filter_aaaa(outcome: Outcome, domains: frozenset[WireName]) -> Outcome:
     removed = next((owned for owned in outcome.answer if owned.rrset.rrtype == AAAA), None)
     if removed is None or all(domains.isdisjoint(ancestors(each.owner)) for each in outcome.answer):
         return outcome
-    ttl_s = min(outcome.ttl_s, removed.rrset.ttl_s, TTL_MAX_S)
+    ttl_s = min(outcome.ttl_s, removed.rrset.ttl_s, FILTERED_TTL_MAX_S)
     kept = tuple(owned for owned in outcome.answer if owned.rrset.rrtype != AAAA)
     has_other_types = any(owned.rrset.rrtype not in (CNAME, DNAME) for owned in kept)  # For ANY.
     return replace(

@@ -64,7 +64,7 @@ _TOO_MANY_CONFLICTS: Final = Refused.because(
 )
 
 _Prepared = Command | Answer | Edits
-ROWS_MAX: Final = 1000
+ENTRY_ROWS_MAX: Final = 1000
 """If more rows change, the command keeps the whole list, and each member splits it."""
 
 
@@ -81,7 +81,7 @@ def with_entry_edits(snapshot: LmdbSnapshot, command: Command) -> Command:
             continue
         if writes[put.name] == 1:
             rows = snapshot.entry_list(put.name).rows_for(put.value, snapshot.meta().schema)
-            if len(rows) <= ROWS_MAX:
+            if len(rows) <= ENTRY_ROWS_MAX:
                 operations[index] = PutEntries(put.name, tuple(rows.items()), put.edits or ())
                 lists.add(put.name)
     conditions: list[Precondition] = []

@@ -5,7 +5,7 @@ from hypothesis import strategies as st
 
 from dns_node.cluster.operations.command import Applied
 from dns_node.cluster.operations.records import Add
-from dns_node.cluster.replication.reports import REMEMBERED, Digests
+from dns_node.cluster.replication.reports import DIGESTS_REMEMBERED, Digests
 from dns_node.dns.zone.apex import template
 from dns_node.store import layout
 from dns_node.store.write_buffer import WriteBuffer
@@ -55,7 +55,7 @@ def test_an_alarm_lasts_until_the_member_agrees_or_is_gone():
 
 def test_what_is_forgotten_is_not_compared():
     digests = Digests()
-    digests.note((index, digest(index)) for index in range(1, REMEMBERED + 2))
+    digests.note((index, digest(index)) for index in range(1, DIGESTS_REMEMBERED + 2))
     digests.hear("b", 1, digest(7))
     assert not digests.alarms
     digests.hear("b", 2, digest(7))

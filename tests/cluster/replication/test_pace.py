@@ -2,7 +2,7 @@
 
 import pytest
 
-from dns_node.cluster.replication.steps import ENTRIES_IN_FLIGHT, TIMEOUT_S, BatchPolicy
+from dns_node.cluster.replication.steps import BATCH_TIMEOUT_S, ENTRIES_IN_FLIGHT, BatchPolicy
 
 
 @pytest.mark.parametrize(
@@ -18,8 +18,8 @@ def test_an_entry_needs_more_commands_the_more_entries_are_in_flight(in_flight, 
 def test_a_command_waits_for_a_moment_only():
     pace = BatchPolicy()
     assert pace.may_append(0, 1, 5.0) and not pace.may_append(1, 1, 5.0)
-    assert pace.may_append(1, 1, 5.0 + 2 * TIMEOUT_S)
-    assert not pace.may_append(2, 1, 5.0 + 2 * TIMEOUT_S)
+    assert pace.may_append(1, 1, 5.0 + 2 * BATCH_TIMEOUT_S)
+    assert not pace.may_append(2, 1, 5.0 + 2 * BATCH_TIMEOUT_S)
     assert not pace.may_append(ENTRIES_IN_FLIGHT, 4000, 9.0)
 
 

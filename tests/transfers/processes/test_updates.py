@@ -14,7 +14,11 @@ from twisted.internet.task import Clock
 
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.replication.leader_calls import NotServedError
-from dns_node.features.transfers.exchange import BURST, INTERVAL_S, LimitedCatchUps
+from dns_node.features.transfers.exchange import (
+    CATCH_UP_BURST,
+    CATCH_UP_INTERVAL_S,
+    LimitedCatchUps,
+)
 from dns_node.features.transfers.processes.messages import RelayedRequest
 from dns_node.service.changes.leader_messages import CHANGE
 from dns_node.transports.catch_up_queue import UNAUTHENTICATED_MAX, CatchUpQueue
@@ -218,8 +222,8 @@ def test_catch_ups_for_unauthenticated_clients_have_a_limited_rate(tmp_path):
     limited = LimitedCatchUps(clock, tmp_path, catch_up)
     for _ in range(1000):
         limited.queue.hold(bool)
-        clock.advance(INTERVAL_S / 100)
-    assert BURST < len(rounds) <= BURST + 10
+        clock.advance(CATCH_UP_INTERVAL_S / 100)
+    assert CATCH_UP_BURST < len(rounds) <= CATCH_UP_BURST + 10
 
 
 def unsigned(octets):
