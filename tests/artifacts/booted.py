@@ -12,7 +12,7 @@ from tests.end_to_end.processes import children
 from tests.end_to_end.waiting import eventually
 
 DEADLINE_S = 180
-_PACKAGES = "systemd,systemd-sysv,dbus,python3,adduser,iproute2,dnsmasq-base"
+_PACKAGES = "systemd,systemd-sysv,dbus,python3,adduser,iproute2,dnsmasq-base,libgssapi-krb5-2"
 
 
 def make_tree(root: Path) -> None:

@@ -14,6 +14,7 @@ from dns_node.transports.native_core import BUILT
 from tests.artifacts.dockerfile import Installation, build_image
 from tests.artifacts.system import PATH, Process, System, package_names, run
 from tests.end_to_end.cluster import ROOT
+from tests.needs import PREVIOUS_COMMIT
 
 _STEPS = """
 . "$home/scripts/lib/release_steps.sh"
@@ -45,15 +46,31 @@ def install_python(folder: Path) -> Path:
 def build_release(folder: Path) -> Release:
     """Build in *folder*, with the web page and the native module that the checkout has built."""
     run(ROOT / "scripts/build-page")
+    _run_steps(_STEPS, ROOT, folder)
+    (wheel,), (package,) = folder.glob("source/wheels/dns_node*"), folder.glob("dist/*.deb")
+    return Release(folder / "source", wheel, package)
+
+
+def build_previous_package(folder: Path) -> Path:
+    """Build the Debian package of the previous release in *folder*, with that release's steps."""
+    home = folder / "clone"
+    run("git", "clone", "--quiet", ROOT, home)
+    run("git", "checkout", "--quiet", PREVIOUS_COMMIT, cwd=home)
+    (home / "dns_node/page").symlink_to(ROOT / "dns_node/page")
+    steps = _STEPS.replace("cp -r", "cp -rL").replace("build_kerberos_wheel\n", "")
+    _run_steps(steps.replace("add_wheels_to_source\n", ""), home, folder)
+    (package,) = folder.glob("dist/*.deb")
+    return package
+
+
+def _run_steps(steps: str, home: Path, folder: Path) -> None:
     variables = {
-        "home": ROOT, "work": folder, "dist": folder / "dist",
+        "home": home, "work": folder, "dist": folder / "dist",
         "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}",
         "CARGO": Path(__file__).with_name("cargo"), "BUILT_MODULE": BUILT,
         "DPKG_DEB_COMPRESSOR_TYPE": "none",
     }  # fmt: skip
-    run("sh", "-euc", _STEPS, env={**os.environ, **variables})
-    (wheel,), (package,) = folder.glob("source/wheels/dns_node*"), folder.glob("dist/*.deb")
-    return Release(folder / "source", wheel, package)
+    run("sh", "-euc", steps, env={**os.environ, **variables})
 
 
 def install_wheel(release: Release, folder: Path, python: Path) -> Installation:

@@ -5,17 +5,19 @@ import shutil
 
 import pytest
 
+from dns_node.version import VERSION
 from tests.artifacts.booted import boot, make_tree
-from tests.artifacts.installations import build_release
+from tests.artifacts.installations import build_previous_package, build_release
 
 pytestmark = [
     pytest.mark.soak,
     pytest.mark.needs("root", "mounts", "netns", "native", "dpkg", "git", "nspawn"),
+    pytest.mark.needs("gssapi", "previous-release"),
 ]
 
 CONFIG = "etc/dns-node/dns-config.json"
 INSTALL = "apt-get install -y --reinstall --no-install-recommends ./new.deb"
-VERSION_FILE = "/opt/dns-node/lib/python3.11/site-packages/dns_node/version.py"
+VERSION_FILE = "/opt/dns-node/python/lib/python3.15/site-packages/dns_node/version.py"
 ANSWERS = "getent hosts www.example.test | grep 192.0.2.7"
 
 
@@ -26,6 +28,7 @@ def system(tmp_path_factory):
     root = folder / "root"
     make_tree(root)
     build_release(folder).debian_package.rename(root / "root/new.deb")
+    build_previous_package(folder / "previous").rename(root / "root/previous.deb")
     (root / "etc/resolv.conf").write_text("nameserver 127.0.0.1\n")
     (root / "etc/dpkg/dpkg.cfg.d/fast").write_text("force-unsafe-io\n")
     with boot(root) as booted:
@@ -84,3 +87,31 @@ def test_a_refused_upgrade_keeps_the_old_release_until_the_cause_is_corrected(sy
 def test_purging_leaves_nothing(system):
     system.run("systemctl enable dns-node@1; apt-get purge -y dns-node")
     assert system.run("find /etc /opt /var/lib -name 'dns-node*' 2>/dev/null || :") == ""
+
+
+def test_the_previous_release_hands_over_to_the_bundled_python_under_load(system):
+    system.run("apt-get install -y --no-install-recommends ./previous.deb")
+    system.wait_for("dns-node ctl ADD: www.example.test A 192.0.2.7 force")
+    pid = system.run("systemctl show --value -p MainPID dns-node").strip()
+    assert system.run(f"readlink /proc/{pid}/exe").startswith("/usr/bin/python3")
+    load = f"until [ -e /root/enough ]; do {ANSWERS} >>/root/load || echo lost >>/root/load; done"
+    system.run(f"systemd-run --unit=load sh -c '{load}'")
+
+    system.run(f"sed -i s/data_dir/data_dri/ /{CONFIG}")
+    assert "data_dri" in system.run(f"! {INSTALL}")
+    assert "2.0.0" in system.run("dns-node --version").split()
+    system.run(f"sed -i s/data_dri/data_dir/ /{CONFIG}; dpkg --configure dns-node")
+
+    assert system.run(f"readlink /proc/{pid}/exe").startswith("/opt/dns-node/python/")
+    assert f"version: {VERSION}" in system.run("dns-node ctl STATUS full")
+    assert system.run("ls -A /opt/dns-node").split() == ["bin", "python"]
+    system.run("dns-node ctl ADD: new.example.test A 192.0.2.8; touch enough")
+    system.wait_for("! systemctl is-active load")
+    assert system.run("sort -u load").split() == ["192.0.2.7", "www.example.test"]
+
+
+def test_the_previous_release_can_be_installed_again(system):
+    pid = system.run("systemctl show --value -p MainPID dns-node").strip()
+    system.run("apt-get install -y --allow-downgrades ./previous.deb")
+    assert system.run(f"readlink /proc/{pid}/exe").startswith("/usr/bin/python3")
+    system.run("getent hosts new.example.test")

@@ -17,7 +17,7 @@ pytest.importorskip("lightkube")
 from tests.deploy.installation import ADDRESS, DEADLINE_S, HOST, Installation
 from tests.deploy.machine import VOTERS
 from tests.end_to_end.cluster import ROOT
-from tests.end_to_end.upgrade.cluster import unpack_previous_release
+from tests.end_to_end.upgrade.releases import unpack_release
 from tests.end_to_end.waiting import always, eventually
 
 pytestmark = [
@@ -63,7 +63,7 @@ def old_chart(site, cleanup):
     if archive.returncode:
         pytest.skip("this clone lacks the commit of release 1.0.0")
     subprocess.run(["tar", "-x"], input=archive.stdout, cwd=folder, check=True)
-    unpack_previous_release(folder, RELEASE_1_0)
+    unpack_release(folder, RELEASE_1_0)
     subprocess.run([sys.executable, "-m", "compileall", "-q", folder / "dns_node"], check=True)
     site.machine.images["dns-node:old"] = folder
     return folder / "deploy" / "helm" / "dns-node"

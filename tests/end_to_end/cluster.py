@@ -8,7 +8,7 @@ import json
 import re
 import signal
 from collections import defaultdict
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -48,11 +48,13 @@ class CtlAnswer:
         return self.out.splitlines()
 
 
-def start_node(words: list[str], folder: Path, **variables: str) -> NodeProcess:
+def start_node(
+    words: list[str], folder: Path, program: Sequence[str] = PROGRAM, **variables: str
+) -> NodeProcess:
     """Start a node that is in no configuration file."""
     if simulation():
         return SimulatedNodeProcess(Machine(), words, folder, environment(**variables))
-    return NodeProcess([*PROGRAM, *words], folder, environment(**variables))
+    return NodeProcess([*program, *words], folder, environment(**variables))
 
 
 def run_program(
@@ -61,6 +63,7 @@ def run_program(
     machine: Machine | None = None,
     text: str = "",
     deadline_s: float = 60.0,
+    program: Sequence[str] = PROGRAM,
     **variables: str,
 ) -> CtlAnswer:
     """Run `dns-node` with *words* in *folder*, with *text* as its input."""
@@ -68,7 +71,7 @@ def run_program(
     if running := simulation():
         child = running.run_program(machine or Machine(), words, folder, where)
     else:
-        child = start_command([*PROGRAM, *words], folder, where)
+        child = start_command([*program, *words], folder, where)
     with child:
         try:
             out, err = child.communicate(text.encode(), deadline_s)
@@ -117,6 +120,8 @@ class Cluster:
         self.processes: dict[int, NodeProcess] = {}
         self.arguments: dict[int, list[str]] = {}
         self.ended: list[NodeProcess] = []
+        self.programs: dict[int, Sequence[str]] = {}
+        """The command for each node that has a Python of its own."""
         self.releases: dict[int, Path] = {}
         """Where the package of a node lies that runs another release than this one."""
         self.variables: dict[int, dict[str, str]] = {}
@@ -164,7 +169,8 @@ class Cluster:
             assert not self.wrapper and not self.releases, "This test needs real time."
             self.processes[n] = SimulatedNodeProcess(self.machines[n], words, self.folder, where)
         else:
-            self.processes[n] = NodeProcess([*self.wrapper, *PROGRAM, *words], self.folder, where)
+            command = [*self.wrapper, *self.programs.get(n, PROGRAM), *words]
+            self.processes[n] = NodeProcess(command, self.folder, where)
         return self.processes[n]
 
     def start_all(self, deadline_s: float = 60.0, zones: bool = True) -> Cluster:

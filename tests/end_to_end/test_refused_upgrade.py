@@ -9,7 +9,7 @@ import pytest
 
 from dns_node.__main__ import main
 from tests.end_to_end.cluster import READY, ROOT, Cluster
-from tests.end_to_end.upgrade.cluster import old_variables
+from tests.end_to_end.upgrade.releases import old_variables
 from tests.end_to_end.waiting import eventually
 
 DEADLINE_S = 90

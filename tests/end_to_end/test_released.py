@@ -16,7 +16,7 @@ from dns_node.store.audit_process import audit_directory
 from dns_node.store.layout import STORE_SCHEMA
 from tests import released
 from tests.end_to_end.ports import free_ports
-from tests.end_to_end.upgrade.cluster import old_variables, unpack_previous_release
+from tests.end_to_end.upgrade.releases import old_variables, unpack_release
 from tests.end_to_end.waiting import eventually
 from tests.worlds import WORLD
 
@@ -89,7 +89,7 @@ def shut_down(cluster, n):
 @pytest.mark.slow
 @pytest.mark.needs("previous-release")
 def test_a_cluster_of_1_0_whose_nodes_stopped_at_different_entries_opens(cluster_of, tmp_path):
-    old = unpack_previous_release(tmp_path, RELEASE_1_0)
+    old = unpack_release(tmp_path, RELEASE_1_0)
     cluster = cluster_of()
     for n in range(3):
         cluster.releases[n], cluster.variables[n] = old, old_variables(old)

@@ -1,7 +1,8 @@
 """Upgrades real clusters from the previous release, which comes from git, to the working tree.
 
 Each migration has one module in `scenarios`, which is found automatically. `scenarios/records.py`
-is an example. A scenario defines `check`, and any of the other names:
+is an example. Those in `migrations` begin with release 1.4, and have no mixed stage. A scenario
+defines `check`, and any of the other names:
 
 ``configure(cluster, n) -> dict``
     Returns additions to the configuration file of node *n*, before each of its starts.

@@ -1,9 +1,7 @@
 """A cluster whose nodes run either the previous release or the working tree."""
 
 import json
-import os
 import signal
-import subprocess
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack, closing
 from functools import reduce
@@ -13,13 +11,14 @@ from typing import Any
 import dns.message
 
 from tests.end_to_end import dns_client
-from tests.end_to_end.cluster import ROOT, Cluster, CtlAnswer, run_program
+from tests.end_to_end.cluster import Cluster, CtlAnswer, run_program
 from tests.end_to_end.http_client import connect
 from tests.end_to_end.load import REFUSED
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.processes import NodeProcess
+from tests.end_to_end.upgrade.releases import Installed, old_variables
 from tests.end_to_end.waiting import eventually
-from tests.needs import PREVIOUS_COMMIT
+from tests.fork_server import PROGRAM
 from tests.resolver.pipeline.upstream import Upstream
 
 DEADLINE_S = 120.0
@@ -31,31 +30,6 @@ PUBLIC = "192.0.2.1"
 ROOT_HINTS = ". 3600 NS root.invalid.\nroot.invalid. 3600 A 127.53.255.1\n"
 
 Configure = Callable[["UpgradeCluster", int], dict[str, Any]]
-MEMFD_CREATE = """
-import ctypes, os
-os.MFD_CLOEXEC = 1
-os.memfd_create = lambda name, flags=1: ctypes.CDLL(None).memfd_create(name.encode(), flags)
-"""
-"""Version 1.0 needs this function, which portable builds of Python lack."""
-
-
-def unpack_previous_release(folder: Path, commit: str = PREVIOUS_COMMIT) -> Path:
-    """Take the package of an earlier release from git; return its folder for PYTHONPATH."""
-    command = ["git", "archive", commit, "dns_node"]
-    archive = subprocess.run(command, cwd=ROOT, check=True, stdout=subprocess.PIPE).stdout
-    subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
-    if not hasattr(os, "memfd_create"):
-        (folder / "sitecustomize.py").write_text(MEMFD_CREATE)
-    return folder
-
-
-def old_variables(release: Path) -> dict[str, str]:
-    """Return the environment that runs the package in *release*, which has no native module."""
-    return {
-        "PYTHONPATH": str(release),
-        "DNS_NODE_DATA_PATH": "Python",
-        "PYTHONDONTWRITEBYTECODE": "",
-    }
 
 
 def merge(first: Any, second: Any) -> Any:
@@ -90,7 +64,7 @@ class UpgradeCluster(Cluster):
         self,
         folder: Path,
         size: int,
-        old_release: Path,
+        old: Installed,
         configures: Sequence[Configure],
         upstreams: Upstreams,
     ):
@@ -98,7 +72,7 @@ class UpgradeCluster(Cluster):
         locations = {n: {"http_loc": f"127.0.0.1:{port}"} for n, port in self.http_ports.items()}
         super().__init__(folder, size, node_settings=locations)
         self.nodes = range(size)
-        self.old_release, self.upstreams, self._configures = old_release, upstreams, configures
+        self.old, self.upstreams, self._configures = old, upstreams, configures
         self.notes: dict[str, Any] = {}
         """Values that the running scenario keeps from one hook to the next."""
         del self.config["access"]
@@ -198,9 +172,10 @@ class UpgradeCluster(Cluster):
     def install(self, n: int, *, is_old: bool) -> None:
         """Choose the release for the next start of node *n*, and write its configuration file."""
         self.releases.pop(n, None)
-        self.variables[n] = {}
+        self.variables[n], self.programs[n] = {}, PROGRAM
         if is_old:
-            self.releases[n], self.variables[n] = self.old_release, old_variables(self.old_release)
+            self.releases[n], self.programs[n] = self.old.packages, self.old.program
+            self.variables[n] = old_variables(self.old.packages)
         config = reduce(merge, (each(self, n) for each in self._configures), self.config)
         self.config_file_of(n).write_text(json.dumps(config, indent=2))
 
@@ -216,9 +191,10 @@ class UpgradeCluster(Cluster):
 
     def command(self, *words: object, is_old: bool) -> CtlAnswer:
         """Run a subcommand of one of the releases."""
-        variables = old_variables(self.old_release) if is_old else {}
+        variables = old_variables(self.old.packages) if is_old else {}
         variables["DNS_NODE_PASSPHRASE"] = "a passphrase for the upgrade"
-        return run_program(words, self.folder, deadline_s=DEADLINE_S, **variables)
+        program = self.old.program if is_old else PROGRAM
+        return run_program(words, self.folder, deadline_s=DEADLINE_S, program=program, **variables)
 
     def place(self, n: int) -> tuple[object, ...]:
         """Return the options that name node *n*."""

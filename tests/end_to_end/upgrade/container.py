@@ -12,7 +12,7 @@ import dns.rcode
 from tests.end_to_end.cluster import ROOT
 from tests.end_to_end.hierarchy.namespace import Namespace
 from tests.end_to_end.upgrade.cluster import DEADLINE_S, UpgradeCluster
-from tests.needs import PREVIOUS_COMMIT, need
+from tests.needs import need
 
 CONTAINER, GATEWAY = "172.17.0.2", "172.17.0.1"
 FAMILY, GUEST, STRANGER = "192.168.1.50", "10.9.0.5", "198.51.100.7"
@@ -23,7 +23,7 @@ def configure(cluster: UpgradeCluster, n: int) -> dict[str, object]:
     """Return the section `access` of the image of node *n*'s release."""
     text = (ROOT / _FILE).read_text()
     if cluster.is_old(n):
-        command = ["git", "show", f"{PREVIOUS_COMMIT}:{_FILE}"]
+        command = ["git", "show", f"{cluster.old.release.commit}:{_FILE}"]
         text = subprocess.check_output(command, cwd=ROOT, text=True)
     return {"access": json.loads(text)["access"]}
 

@@ -8,13 +8,14 @@ from dns_node.store.layout import STORE_SCHEMA
 from tests.end_to_end.load import Load, has_caught_up
 from tests.end_to_end.upgrade import guarantees
 from tests.end_to_end.upgrade.cluster import DEADLINE_S, UpgradeCluster, Upstreams
+from tests.end_to_end.upgrade.releases import PREVIOUS, Installed
 from tests.end_to_end.upgrade.scenario import SHARED, Outcomes, Scenario
 from tests.end_to_end.waiting import eventually
 
 UPGRADE = "upgrade"
 
 
-def run(scenarios: list[Scenario], folder: Path, old_release: Path) -> Outcomes:
+def run(scenarios: list[Scenario], folder: Path, old_release: Installed) -> Outcomes:
     """Upgrade the cluster of *scenarios*, then restore its backup. No node runs afterwards."""
     outcomes = Outcomes(scenarios)
     configures = [each.module.configure for each in scenarios if hasattr(each.module, "configure")]
@@ -52,7 +53,7 @@ def _running(cluster: UpgradeCluster, outcomes: Outcomes, step: str) -> Iterator
 def _upgrade(
     cluster: UpgradeCluster, outcomes: Outcomes, *, is_shared: bool, is_restored: bool
 ) -> None:
-    _found(cluster)
+    found(cluster)
     if is_shared:
         cluster.done(0, "SETTINGS access.recursion 127.0.0.0/16")
     outcomes.run_hooks("before", cluster)
@@ -62,9 +63,10 @@ def _upgrade(
         done = cluster.command(*words, *cluster.place(0), is_old=True)
         assert done.status == 0, done
 
-    if len(cluster.nodes) == 1:
-        cluster.shut_down(0)
-        _start(cluster, 0, is_old=False)
+    if len(cluster.nodes) == 1 or cluster.old.release != PREVIOUS:
+        for n in cluster.nodes:
+            cluster.shut_down(n)
+        _start(cluster, *cluster.nodes, is_old=False)
         _wait_for_new_schema(cluster)
     else:
         load = _roll(cluster, outcomes)
@@ -75,19 +77,19 @@ def _upgrade(
             guarantees.check_no_alarms(cluster)
     outcomes.run_hooks("after", cluster)
     if is_shared:
-        for step, check in guarantees.AFTER_THE_UPGRADE.items():
+        for step, check in guarantees.after_the_upgrade(cluster.old.release).items():
             with outcomes.recording(step, cluster):
                 check(cluster)
 
 
-def _found(cluster: UpgradeCluster) -> None:
+def found(cluster: UpgradeCluster) -> None:
     """Start a new cluster of the previous release."""
     for n in cluster.nodes:
         cluster.install(n, is_old=True)
         cluster.launch(n)
     for n in cluster.nodes:
         cluster.wait_ready(n, DEADLINE_S)
-        assert cluster.status(n)["version"].split()[0] == guarantees.OLD_VERSION
+        assert cluster.status(n)["version"].split()[0] == cluster.old.release.version
     eventually(cluster._has_cookie_secret, DEADLINE_S, "the cluster's first secrets")
     cluster.done(0, "SETTINGS recursion.validation false")
     cluster.done(0, "SETTINGS recursion.upstreams", cluster.upstream())
@@ -117,7 +119,7 @@ def _roll(cluster: UpgradeCluster, outcomes: Outcomes) -> Load:
         _move_leader(cluster, 2)  # So that one of the restarts needs an election.
         _replace(cluster, load, 2, is_old=False)
         _wait_for_new_schema(cluster)
-        _wait_for_load(load)
+        wait_for_load(load)
     finally:
         load.end()
     return load
@@ -125,22 +127,24 @@ def _roll(cluster: UpgradeCluster, outcomes: Outcomes) -> Load:
 
 def _replace(cluster: UpgradeCluster, load: Load, n: int, *, is_old: bool) -> None:
     """Restart node *n* with another release, with changes and queries before and meanwhile."""
-    _wait_for_load(load)
+    wait_for_load(load)
     cluster.shut_down(n)
-    _wait_for_load(load)
+    wait_for_load(load)
     missed = load.acknowledged[-1]
     _start(cluster, n, is_old=is_old)
     cluster.wait_answer(n, missed, "A", None, DEADLINE_S)
     eventually(lambda: has_caught_up(cluster, n), DEADLINE_S, f"node {n} to catch up", 0.2)
 
 
-def _start(cluster: UpgradeCluster, n: int, *, is_old: bool) -> None:
-    cluster.install(n, is_old=is_old)
-    cluster.launch(n)
-    cluster.wait_ready(n, DEADLINE_S)
+def _start(cluster: UpgradeCluster, *nodes: int, is_old: bool) -> None:
+    for n in nodes:
+        cluster.install(n, is_old=is_old)
+        cluster.launch(n)
+    for n in nodes:
+        cluster.wait_ready(n, DEADLINE_S)
 
 
-def _wait_for_load(load: Load) -> None:
+def wait_for_load(load: Load) -> None:
     changes, answers = len(load.acknowledged) + 12, load.answers + 12
     eventually(
         lambda: len(load.acknowledged) >= changes and load.answers >= answers,

@@ -9,7 +9,6 @@ from types import ModuleType
 
 import pytest
 
-from tests.end_to_end.upgrade import scenarios
 from tests.end_to_end.upgrade.cluster import UpgradeCluster
 
 SHARED = "shared"
@@ -27,7 +26,7 @@ _FAILURES = Exception, pytest.fail.Exception, pytest.skip.Exception
 
 @dataclass(frozen=True)
 class Scenario:
-    """A module of `scenarios`."""
+    """A module of `scenarios` or `migrations`."""
 
     name: str
     module: ModuleType
@@ -53,8 +52,8 @@ class Scenario:
         return {stage: hook for stage, hook in hooks.items() if hasattr(self.module, hook)}
 
 
-def find_scenarios() -> list[Scenario]:
-    """Import all scenarios."""
+def find_scenarios(scenarios: ModuleType) -> list[Scenario]:
+    """Import all modules of the package *scenarios*."""
     names = [each.name for each in pkgutil.iter_modules(scenarios.__path__)]
     modules = [f"{scenarios.__name__}.{name}" for name in names]
     pytest.register_assert_rewrite(*modules)

@@ -10,19 +10,18 @@ from tests.end_to_end.upgrade.cluster import (
     DEADLINE_S,
     UpgradeCluster,
     Upstreams,
-    unpack_previous_release,
 )
+from tests.end_to_end.upgrade.releases import RELEASE_1_4, install
 from tests.end_to_end.waiting import eventually
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("previous-release")]
 
-RELEASE_1_3 = "a2eb4ca5"
 ADVICE = "Stop all nodes"
 
 
 @pytest.fixture
 def cluster(tmp_path: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[UpgradeCluster]:
-    release = unpack_previous_release(tmp_path_factory.mktemp("release"), RELEASE_1_3)
+    release = install(RELEASE_1_4, tmp_path_factory.mktemp("release"))
     made = UpgradeCluster(tmp_path, 3, release, (), Upstreams())
     try:
         switch(made, 0, 1, 2, is_old=True)
@@ -47,7 +46,7 @@ def wait_advice(cluster: UpgradeCluster, n: int, old: int) -> None:
 
     def has_alarm() -> bool:
         lines = cluster.say(n, "STATUS").out.splitlines()
-        return any(f"node {old} runs 1.3" in line and ADVICE in line for line in lines)
+        return any(f"node {old} runs 1.4" in line and ADVICE in line for line in lines)
 
     eventually(has_alarm, DEADLINE_S, f"an alarm about node {old}", 0.5)
     cluster.processes[old].err.wait_for(ADVICE, deadline_s=DEADLINE_S)

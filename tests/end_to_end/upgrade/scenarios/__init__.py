@@ -1,1 +1,1 @@
-"""One module for each migration. The docstring of the parent package describes their hooks."""
+"""Scenarios for the rolling upgrade. The docstring of the parent package describes their hooks."""

@@ -1,4 +1,4 @@
-"""A secondary zone follows its primary while releases are mixed, and once its row has moved."""
+"""A secondary zone follows its primary while releases are mixed, and afterwards."""
 
 from tests.end_to_end.primaries import KEY, SECRET, NsdPrimary, zone_text
 from tests.end_to_end.upgrade.cluster import UpgradeCluster

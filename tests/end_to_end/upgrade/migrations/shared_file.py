@@ -1,4 +1,4 @@
-"""Of the imports that the previous release kept for each node, the last one becomes the base."""
+"""Of the imports that release 1.4 kept for each node, the last one becomes the base."""
 
 from tests.end_to_end.upgrade.cluster import UpgradeCluster
 

@@ -1,4 +1,4 @@
-"""Roaming devices, and lists with keys, work throughout. Afterwards nobody sees their secrets."""
+"""Roaming devices, and lists with keys, keep working, and nobody sees their secrets."""
 
 import base64
 import http.client
@@ -17,11 +17,7 @@ from tests.end_to_end.upgrade.cluster import DEADLINE_S, PUBLIC, UpgradeCluster
 from tests.end_to_end.waiting import eventually
 from tests.end_to_end.web_servers import Listener
 
-PHONE, LOST, LATE = (
-    "4f1c9a7e2b6d8035c1e7a9b4",
-    "90d2c47be1a35f68d0c4b7e2",
-    "7be04d19c6a2f3858e1d60c9",
-)
+PHONE, LOST = "4f1c9a7e2b6d8035c1e7a9b4", "90d2c47be1a35f68d0c4b7e2"
 KEY, OLD_KEY, PASSWORD = "Zk81xQ2mPv77", "Hq55tW0aLc31", "Jd93nB6sEe10"
 ABROAD = "127.121.0.9"
 """An address that may not use the resolver."""
@@ -110,13 +106,6 @@ def check_service(cluster: UpgradeCluster) -> None:
     assert ask_as(cluster, hash_id(PHONE), "other.abroad.net") == {"REFUSED"}
 
 
-def check_mixed(cluster: UpgradeCluster) -> None:
-    cluster.done(1, f"DEVICE set Phone id={PHONE} id={LATE}")
-    expect(cluster, LATE, "own.abroad.net", BLOCKED)
-    cluster.expect_not_yet(f"DEVICE set Phone id={hash_id(PHONE)}")
-    check_service(cluster)
-
-
 def check(cluster: UpgradeCluster) -> None:
     def shown() -> list[str]:
         texts = [
@@ -127,7 +116,7 @@ def check(cluster: UpgradeCluster) -> None:
         assert hash_id(PHONE) in texts[0]
         return [each for each in secrets if any(each in text for text in texts)]
 
-    secrets = PHONE, LOST, LATE, KEY, OLD_KEY, PASSWORD
+    secrets = PHONE, LOST, KEY, OLD_KEY, PASSWORD
     eventually(lambda: not shown(), DEADLINE_S, "the secrets to be hidden")
     check_service(cluster)
     cluster.done(0, "UNDO", cluster.notes["removal"])

@@ -19,12 +19,6 @@ def check_answers(cluster: UpgradeCluster) -> None:
         cluster.expect("192.0.2.6", "www.shop.corp.privacy.test", source=source)
 
 
-def check_mixed(cluster: UpgradeCluster) -> None:
-    check_answers(cluster)
-    cluster.expect_not_yet("ZONE add dev.corp.privacy.test ns=ns.example.net force")
-    cluster.expect_not_yet("VIEW add branch 127.11.2.0/24")
-
-
 def check(cluster: UpgradeCluster) -> None:
     check_answers(cluster)
     cluster.load_zone("dev.corp.privacy.test", "git A 10.0.0.6")

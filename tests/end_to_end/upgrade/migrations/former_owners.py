@@ -1,4 +1,4 @@
-"""The keys and rules of a zone that the previous release deleted return only with that zone. Keys
+"""The keys and rules of a zone that release 1.4 deleted return only with that zone. Keys
 of DHCP servers keep their PTR records in private networks, and get no others."""
 
 from tests.end_to_end.upgrade.cluster import UpgradeCluster

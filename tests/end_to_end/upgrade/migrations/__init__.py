@@ -1,0 +1,1 @@
+"""Scenarios for the data of release 1.4, whose nodes are all stopped for the upgrade."""
