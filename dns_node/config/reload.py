@@ -75,7 +75,8 @@ def _with_live_keys(old: Any, new: Any) -> Any:
     changed = {}
     for field in dataclasses.fields(old):
         before, after = getattr(old, field.name), getattr(new, field.name)
-        if field.metadata.get("is_live"):
+        is_section = dataclasses.is_dataclass(before) and field.metadata.get("default") == {}
+        if field.metadata.get("is_live") and not is_section:
             changed[field.name] = after
         elif dataclasses.is_dataclass(before) and dataclasses.is_dataclass(after):
             changed[field.name] = _with_live_keys(before, after)

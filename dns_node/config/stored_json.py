@@ -1,23 +1,31 @@
-"""Converts between JSON values and the text in which settings are stored."""
+"""Composes the text in which settings are stored, and decodes long lists quickly."""
 
 import json
-from typing import Any
+import re
+from typing import Any, Final
 
 import msgspec
+
+_NOT_ASCII: Final = re.compile(r"[^\x00-\x7f]+")
+_UNUSUAL: Final = (ValueError, TypeError, OverflowError, RecursionError, msgspec.MsgspecError)
 
 _encode = msgspec.json.Encoder().encode
 
 
 def compose_value(value: object) -> str:
     """Return *value* as it is stored: as JSON in ASCII, without spaces."""
-    return json.dumps(value, separators=(",", ":"))
+    try:
+        text = _encode(value).decode()
+    except _UNUSUAL:  # Such as invalid UTF-8, which validation then refuses by name.
+        return json.dumps(value, separators=(",", ":"))
+    return text if text.isascii() else _NOT_ASCII.sub(lambda run: json.dumps(run[0])[1:-1], text)
 
 
 def fingerprints(items: list[Any]) -> list[bytes] | None:
     """Return a hashable form of each of the JSON *items*, or None if one can't be encoded."""
     try:
         return list(map(_encode, items))
-    except ValueError, TypeError, OverflowError, RecursionError:
+    except _UNUSUAL:
         return None
 
 

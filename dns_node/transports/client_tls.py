@@ -1,7 +1,7 @@
 """The TLS settings of outgoing connections, except the links between the nodes of a cluster.
 
-They are the same on every Python. `ssl.create_default_context` is not: from Python 3.13 on, it
-rejects the certificates of many private authorities, such as one made with `openssl req -x509`.
+`ssl.create_default_context` would reject the certificates of many private authorities, such as one
+made with `openssl req -x509`.
 """
 
 import ssl

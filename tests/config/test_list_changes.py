@@ -1,6 +1,7 @@
 """What is derived from an earlier version of a long list equals what is built afresh."""
 
 import json
+from dataclasses import dataclass
 from itertools import accumulate
 
 import pytest
@@ -13,11 +14,13 @@ from dns_node.config.cached_settings import (
     WHILE_DAMAGED,
     read_cached_settings,
 )
-from dns_node.config.cluster_settings import parse_setting, value_schema
+from dns_node.config.cluster_settings import ClusterSetting, parse_setting, value_schema
 from dns_node.config.list_changes import ListIndex
 from dns_node.config.live_changes import find_changes, with_changes
+from dns_node.config.section import section_shape
 from dns_node.config.shared_settings import find_setting
 from dns_node.config.stored_json import GrowingListDecoder, compose_value
+from dns_node.config.typed_values import boolean, list_of, setting, whole
 from dns_node.diagnostics.errors import InputError
 from dns_node.features.settings.in_force import CacheWriter
 from tests.file_damage import damaged
@@ -66,10 +69,15 @@ def test_a_mistake_after_many_known_entries_is_refused(last):
 
 
 def test_a_known_entry_still_needs_its_schema():
-    setting = find_setting("recursion.policy.allowed_names")
+    @dataclass
+    class Entry:
+        number: int = setting(whole(0, 99), 0)
+        new: bool = setting(boolean(), False, since=20)
+
+    entries = ClusterSetting("entries", list_of(section_shape(Entry)), str, [])
     for count in (20, 21):
-        names = ["a.example lift-own-rules", *(f"n{n}.example" for n in range(count))]
-        assert value_schema(setting, json.dumps(names)) == 20
+        value = [{"new": True}, *({"number": n} for n in range(count))]
+        assert value_schema(entries, json.dumps(value)) == 20
 
 
 def test_the_cached_settings_follow_every_change_and_survive_a_cut_line(tmp_path):

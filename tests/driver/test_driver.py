@@ -1,40 +1,23 @@
-"""The general rules hold when features and faults are mixed at random."""
+"""The driver draws useful requests, and replays them; the rules hold in written plans."""
 
-import json
 from dataclasses import replace
 from random import Random
 
 import pytest
 
 from dns_node.service.actions.action import Action
-from tests.driver.names import FILED
-from tests.driver.play import RICH, Outcome, Plan, draw, play, written
+from tests.driver.play import RICH, draw, play, written
 from tests.driver.requests import declared, draw_request
-from tests.driver.sequences import ON_THREE_NODES, SEQUENCES
-from tests.driver.step import CLOCKS, FAST, FAULTS, LARGE
+from tests.driver.step import FAST, FAULTS
+from tests.driver.verdict import assert_rules_hold
 
 pytestmark = pytest.mark.needs("namespaces")
 
-SEEDS = {FAST: range(1, 9), FAULTS: (1,), CLOCKS: (1,), LARGE: ()}
-SOAK_SEEDS = {
-    FAST: (*range(9, 25), *range(100, 200)),
-    FAULTS: (2, 3, *range(100, 130)),
-    CLOCKS: (2, 3, *range(100, 130)),
-    LARGE: range(100, 110),
-}
 EVERY_KIND = f"""{RICH};
     ROUTE include @regional provider.example; ZONE lower-ttls shop.example 60;
     DELEGATE lab.firm.example; ZONE suspend 10.in-addr.arpa; LOCAL add printer.lan 192.0.2.5;
     KV set colour blue; grant shop.example 192.0.2.53; disable old.shop.example
 """
-
-
-def assert_rules_hold(plan: Plan) -> Outcome:
-    outcome = play(plan)
-    taken = json.dumps(vars(replace(plan, steps=outcome.steps, drawn=0)))
-    replay = f"python -m tests.driver --shorten --verbose --play '{taken}'"
-    assert not outcome.rule, f"{replay}\n{outcome.rule}: {outcome.details}"
-    return outcome
 
 
 def test_a_request_can_be_drawn_for_each_action() -> None:
@@ -47,32 +30,6 @@ def test_a_request_can_be_drawn_for_each_action() -> None:
 def test_most_drawn_requests_are_accepted() -> None:
     outcome = assert_rules_hold(draw(FAST, 0, 100))
     assert outcome.accepted > 2 / 3 * outcome.requests
-
-
-@pytest.mark.parametrize(
-    ("tier", "seed"),
-    [
-        pytest.param(tier, seed, marks=mark)
-        for table, mark in ((SEEDS, pytest.mark.long), (SOAK_SEEDS, pytest.mark.soak))
-        for tier, seeds in table.items()
-        for seed in seeds
-    ],
-)
-def test_the_rules_hold_after_random_steps(tier: str, seed: int) -> None:
-    assert_rules_hold(draw(tier, seed))
-
-
-@pytest.mark.long
-@pytest.mark.parametrize(("tier", "name"), [(t, name) for t in SEQUENCES for name in SEQUENCES[t]])
-def test_a_fixed_fault_does_not_return(tier: str, name: str) -> None:
-    plan = written(tier, SEQUENCES[tier][name], file_zones=(FILED, "parked.example"))
-    assert len(assert_rules_hold(plan).done) == len(plan.steps)
-
-
-@pytest.mark.long
-@pytest.mark.parametrize("name", ON_THREE_NODES)
-def test_a_fixed_fault_of_three_nodes_does_not_return(name: str) -> None:
-    assert_rules_hold(written(LARGE, ON_THREE_NODES[name], nodes=3))
 
 
 @pytest.mark.long

@@ -11,8 +11,8 @@ from dns_node.features.accounts.browsers import Browser
 from dns_node.features.accounts.login_limits import NETWORK_FREE
 from dns_node.features.statistics.history import Report, Step, Top, find_starts
 from dns_node.features.statistics.summary import summarize
-from dns_node.integrations.pihole import sessions
 from dns_node.integrations.pihole.figures import divide_into_slots
+from dns_node.integrations.pihole.router import GRACE_S, SESSION_VALIDITY_S, SESSIONS_MAX, Sessions
 from dns_node.interfaces.http.router import HttpRequest
 from tests.interfaces.fake_node import FakeNode, ask, session_at
 from tests.interfaces.programs import Program
@@ -127,16 +127,16 @@ def test_other_sites_may_call_only_these_paths_and_without_cookies(dashboard):
 
 def test_sessions_expire_and_one_token_cannot_crowd_out_another():
     clock = StillClock()
-    table = sessions.Sessions(clock.monotonic, WORLD.rng)
+    table = Sessions(clock.monotonic, WORLD.rng)
     quiet = table.begin("quiet", HERE)
-    busy = [table.begin("busy", HERE) for _ in range(sessions.SESSIONS_MAX)]
-    clock.advance(sessions.VALIDITY_S)
+    busy = [table.begin("busy", HERE) for _ in range(SESSIONS_MAX)]
+    clock.advance(SESSION_VALIDITY_S)
     assert [table.token_of(sid, HERE) for sid in (quiet, busy[0], busy[-1])] == [
         "quiet",
         "",
         "busy",
     ]
-    clock.advance(sessions.GRACE_S)
+    clock.advance(GRACE_S)
     assert not table.token_of(quiet, HERE)
 
 

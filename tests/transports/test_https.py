@@ -3,7 +3,6 @@
 import base64
 import contextlib
 import http.client
-import time
 
 import dns.message
 import dns.query
@@ -139,7 +138,6 @@ def test_an_idle_connection_is_closed_even_if_a_request_trickles(data_directory,
     with WorkerProcess(data_directory, encrypted=True, tcp_idle_s=1) as worker:
         plain = connect(worker, "https")
         with secure(worker, context, plain) as connection:
-            began_s = time.monotonic()
             with contextlib.suppress(OSError):
                 connection.settimeout(0.2)
                 for octet in b"GET /dns-query?dns=" + b"A" * 200:
@@ -147,7 +145,8 @@ def test_an_idle_connection_is_closed_even_if_a_request_trickles(data_directory,
                     with contextlib.suppress(TimeoutError):
                         if not connection.recv(1):
                             break
-            assert time.monotonic() - began_s < 10
+                else:
+                    pytest.fail("the whole request was accepted, an octet at a time")
             eventually(lambda: worker.count()["tcp_open"] == 0, what="no open connection")
 
 

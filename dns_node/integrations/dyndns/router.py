@@ -93,7 +93,8 @@ def _find_hosts(
     following = islice(snapshot.walk(header.zone_id, router), PREFIX_NAMES_MAX + 1)
     nodes = dict(takewhile(lambda each: is_subdomain(each[0], router), following))
     if len(nodes) > PREFIX_NAMES_MAX:
-        why = f"A prefix applies to at most {PREFIX_NAMES_MAX} names, and {name_text(router)} has more."
+        why = f"A prefix applies to at most {PREFIX_NAMES_MAX} names, and "
+        why += f"{name_text(router)} has more."
         raise DynDnsError("numhost", why)
     nodes[router] = snapshot.node(header.zone_id, router) or {}
     pools = header.overlay(POOLS)

@@ -5,7 +5,7 @@ import pytest
 from tests.driver.household.household import Household
 from tests.driver.play import draw, written
 from tests.driver.step import HOUSEHOLD, KINDS
-from tests.driver.test_driver import assert_rules_hold
+from tests.driver.verdict import assert_rules_hold
 
 pytestmark = [pytest.mark.long, pytest.mark.needs("namespaces")]
 

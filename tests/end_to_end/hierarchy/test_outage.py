@@ -1,5 +1,6 @@
 """A node without the Internet: foreign names fail at once, until there is a way again."""
 
+import re
 import threading
 import time
 from collections.abc import Iterator
@@ -104,16 +105,15 @@ def test_foreign_names_fail_at_once_until_there_is_a_way_to_the_root(
     try:
         for _ in range(10):
             nowhere.ask(node.port, "localhost.")  # until both workers are up
-        first, took_s = nowhere.ask(node.port, "first.foreign.")
-        assert first.rcode() == dns.rcode.SERVFAIL and took_s < 5
+        first, _ = nowhere.ask(node.port, "first.foreign.")
+        assert first.rcode() == dns.rcode.SERVFAIL
         # By either worker: what one has found out both know.
-        times = []
+        timeouts = re.findall(r"timeouts \d+", node.status(0)["recursion"])
         for number in range(10):
-            reply, took_s = nowhere.ask(node.port, f"n{number}.foreign.")
+            reply, _ = nowhere.ask(node.port, f"n{number}.foreign.")
             assert reply.rcode() == dns.rcode.SERVFAIL
             assert 22 in [int(option.code) for option in reply.options if option.otype == 15]
-            times.append(took_s)
-        assert sorted(times)[5] < 0.2
+        assert timeouts == re.findall(r"timeouts \d+", node.status(0)["recursion"]) != []
         nowhere.connect()
         numbers = iter(range(1000))
         eventually(lambda: nowhere.ask(node.port, f"m{next(numbers)}.foreign.")[0].rcode() == 0, 10)

@@ -1,7 +1,7 @@
 """Compares the resolvers on Internets, confirms the differences, and describes them."""
 
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 
 from tests.end_to_end.peers.comparison import Comparison
@@ -52,6 +52,7 @@ class Finding:
 class Report:
     """The totals of all Internets that were compared so far."""
 
+    rule: Callable[[Comparison], Violation | Tolerated | None] = evaluate
     counts: Counter[str] = field(default_factory=Counter)
     tolerated: Counter[str] = field(default_factory=Counter)
     findings: list[Finding] = field(default_factory=list)
@@ -62,13 +63,13 @@ class Report:
         """Add the Internet of *seed*. A finding must recur in *repeats* runs with new resolvers."""
         visits = run(seed, kinds, workers)
         self._count(visits)
-        suspects = _findings(seed, workers, visits)
+        suspects = _findings(seed, workers, visits, self.rule)
         for _ in range(repeats):
             self.findings += [each for each in suspects.values() if not each.may_be_chance]
             doubtful = {kind: each for kind, each in suspects.items() if each.may_be_chance}
             if not doubtful:
                 return
-            suspects = _findings(seed, workers, run(seed, doubtful, workers))
+            suspects = _findings(seed, workers, run(seed, doubtful, workers), self.rule)
             self.unconfirmed += [each for kind, each in doubtful.items() if kind not in suspects]
         self.findings += suspects.values()
 
@@ -90,10 +91,10 @@ class Report:
                 self.tolerated[row.reason] += 1
 
 
-def _findings(seed: int, workers: int, visits: list[Visit]) -> dict[str, Finding]:
+def _findings(seed: int, workers: int, visits: list[Visit], rule: Callable) -> dict[str, Finding]:
     findings = {}
     for visit in visits:
-        verdicts = [(evaluate(each), each) for each in visit.comparisons]
+        verdicts = [(rule(each), each) for each in visit.comparisons]
         if violations := [pair for pair in verdicts if isinstance(pair[0], Violation)]:
             findings[visit.site.kind] = Finding(seed, workers, visit, violations)
     return findings

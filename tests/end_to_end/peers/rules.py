@@ -12,6 +12,7 @@ class Violation(Enum):
 
     ACCEPTS_ALTERED = "two peers refuse the altered data"
     MISSES_ANSWER = "two peers give the right answer"
+    WRONG = "the answer differs from the data of the servers"
     UNEXPLAINED = "the difference from Unbound has no reason in the table"
 
 
@@ -32,3 +33,12 @@ def evaluate(comparison: Comparison) -> Violation | Tolerated | None:
     if node == comparison.unbound and is_ad_equal:
         return None
     return next((row for row in TOLERATED if row.covers(comparison)), Violation.UNEXPLAINED)
+
+
+def evaluate_alone(comparison: Comparison) -> Violation | None:
+    """Like `evaluate`, but only by the servers' data, so that no choice of a peer matters."""
+    if comparison.node == comparison.right:
+        return None
+    if comparison.is_altered:
+        return None if comparison.node == FAILURE else Violation.ACCEPTS_ALTERED
+    return Violation.WRONG

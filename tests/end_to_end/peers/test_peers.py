@@ -6,6 +6,7 @@ from tests.end_to_end.peers.internet import LINES
 from tests.end_to_end.peers.kinds import KINDS, matching
 from tests.end_to_end.peers.report import Report
 from tests.end_to_end.peers.resolvers import NEEDS
+from tests.end_to_end.peers.rules import evaluate, evaluate_alone
 
 pytestmark = pytest.mark.needs(*NEEDS)
 
@@ -25,8 +26,8 @@ SHORT_RUNS = {
 """Patterns of kinds by seed: a sample that needs no long timeouts."""
 
 
-def _compare(seed: int, kinds: list[str], workers: int) -> None:
-    report = Report()
+def _compare(seed: int, kinds: list[str], workers: int, rule=evaluate) -> None:
+    report = Report(rule)
     report.compare(seed, kinds, workers, repeats=2)
     print(report.summary())
     if report.findings:
@@ -36,9 +37,9 @@ def _compare(seed: int, kinds: list[str], workers: int) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("seed", "workers"), [(0, 1), (2, 2)])
-def test_node_agrees_with_its_peers_on_a_sample_of_kinds(seed: int, workers: int) -> None:
+def test_node_gives_the_right_answers_on_a_sample_of_kinds(seed: int, workers: int) -> None:
     assert all(map(matching, SHORT_RUNS[seed]))
-    _compare(seed, matching(*SHORT_RUNS[seed]), workers)
+    _compare(seed, matching(*SHORT_RUNS[seed]), workers, evaluate_alone)
 
 
 @pytest.mark.soak

@@ -74,7 +74,8 @@ def check_old_joiner(cluster: UpgradeCluster) -> None:
     }
     joiner = start_node(words, cluster.folder, cluster.old.program, **variables)
     try:
-        text = rf"is at schema {STORE_SCHEMA}, and the release of node 3 .* reads {cluster.old.release.schema}"
+        old = cluster.old.release.schema
+        text = rf"is at schema {STORE_SCHEMA}, and the release of node 3 .* reads {old}"
         joiner.err.wait_for(text, deadline_s=DEADLINE_S)
     finally:
         assert joiner.end(DEADLINE_S) == []

@@ -1,4 +1,4 @@
-"""Turns the steps of an upgrade into tests. The first test that needs a cluster runs its upgrade."""
+"""Turns the steps of an upgrade into tests. The first test of a cluster runs its upgrade."""
 
 from collections.abc import Callable
 from functools import cache

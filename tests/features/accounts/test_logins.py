@@ -10,8 +10,7 @@ from dns_node.service.access.rules import DAY_S
 from tests.features.accounts import test_sessions
 from tests.features.accounts.test_people import NEW, follow, issue, logged_in, put
 from tests.features.accounts.test_sessions import PASSWORD, Browser
-from tests.interfaces.fake_node import NOW_MS, FakeNode, ask, session_at
-from tests.interfaces.http.conftest import Client
+from tests.interfaces.fake_node import NOW_MS, ask, session_at
 from tests.service.background import come_to_rest
 
 client = test_sessions.client
@@ -103,13 +102,3 @@ def test_without_a_majority_a_login_ends_here_at_once_and_everywhere_later(clien
     assert status == 200 and reply["revision"] == 0 and not is_in(phone), reply
     client.node.replica.is_lost = False
     assert not stored(client)
-
-
-def test_logins_are_short_until_all_members_are_upgraded(tmp_path):
-    node = FakeNode(tmp_path, 18)
-    client = Client(node, "allow all")
-    put(client, "anna", "allow read", password=PASSWORD)
-    phone, lifetime_s = stay(client)
-    assert lifetime_s == 12 * 3600 and not stored(client)[0].browser
-    assert len(phone.ask("GET", "/v1/logins")[1]["logins"]) == 1
-    node.close()

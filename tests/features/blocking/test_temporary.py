@@ -8,10 +8,9 @@ import pytest
 from dns_node.config.shared_settings import in_force
 from dns_node.resolver.feeds.policy_settings import feed_zones
 from tests.features.blocking import test_layers
-from tests.features.blocking.test_controls import Home
 from tests.features.blocking.test_family import is_refused
 from tests.features.blocking.test_layers import EVERYBODY, blocked_for, policy_of
-from tests.interfaces.fake_node import FakeNode, ask
+from tests.interfaces.fake_node import ask
 
 home = test_layers.home
 _family = test_layers._family
@@ -156,13 +155,3 @@ def test_a_parent_may_only_allow_a_service_for_up_to_a_day(home):
     body = {"remove": ["video"], "duration_s": 60}
     assert parent.ask("POST", f"{route}?device=Tablet", body)[0] == 200
     assert blocked_for(home, "video.example") == OTHERS
-
-
-@pytest.mark.parametrize("clients", ["", "device=10.0.0.1"])
-def test_members_of_an_older_release_get_no_temporary_rules(tmp_path, clients):
-    (folder := tmp_path / "old").mkdir()
-    node = FakeNode(folder, data_dir=str(folder), schema=18)
-    old = Home(node)
-    old.do("SETTINGS access.recursion 10.0.0.0/8", f"SERVICE add chat {clients}")
-    assert is_refused(old, f"SERVICE add video for 1h {clients}")
-    node.close()

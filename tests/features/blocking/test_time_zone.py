@@ -2,12 +2,9 @@
 
 import asyncio
 import json
-import shutil
 import time
 from contextlib import closing
-from datetime import datetime
 from importlib.resources import files
-from zoneinfo import ZoneInfo
 
 import pytest
 
@@ -67,13 +64,15 @@ def test_a_chosen_time_zone_stays(home, move_to):
     assert zone_of(home) == "UTC"
 
 
-@pytest.mark.parametrize("source", [":Europe/Oslo", "CET-1CEST,M3.5.0,M10.5.0/3", "copy"])
-def test_the_time_zone_is_found_with_or_without_a_name(move_to, tmp_path, source):
-    copy = shutil.copy(str(files("tzdata") / "zoneinfo/Europe/Oslo"), tmp_path / "localtime")
-    move_to(str(copy) if source == "copy" else source)
-    found = ZoneInfo(machine_time_zone(NOW_S))
-    offsets = [datetime(2027, month, 1, tzinfo=found).strftime("%z") for month in (3, 4, 10, 11)]
-    assert offsets == ["+0100", "+0200", "+0200", "+0100"]
+@pytest.mark.parametrize(
+    ("source", "name"), [(":Europe/Oslo", "Europe/Oslo"), ("link", "Europe/Oslo"), ("JST-9", "UTC")]
+)
+def test_the_time_zone_is_the_one_that_the_machine_names_or_else_utc(
+    move_to, tmp_path, source, name
+):
+    (link := tmp_path / "localtime").symlink_to(str(files("tzdata") / "zoneinfo/Europe/Oslo"))
+    move_to(str(link) if source == "link" else source)
+    assert machine_time_zone() == name
 
 
 @pytest.mark.parametrize(
@@ -93,14 +92,3 @@ def test_an_upgrade_changes_neither_hours_nor_what_exceptions_lift(
         home.do(BEDTIME.replace("21:00", "22:00"))
         assert zone_of(home) == zone
         assert json.loads(home.stored()[ALLOWED]) == [entry, "b.example keep-own-rules"]
-
-
-def test_members_of_the_previous_release_are_told_to_keep_own_rules(tmp_path):
-    with closing(FakeNode(tmp_path, 18, data_dir=str(tmp_path))) as node:
-        home = Home(node)
-        home.do("ALLOW add a.example", "BLOCKING pause")
-        assert json.loads(home.stored()[ALLOWED]) == ["a.example keep-own-rules"]
-        assert home.stored()["recursion.policy.pause_keeps_own_rules"] == "true"
-        home.do("VIEW add kids 10.1.0.0/16", "BLOCKING pause view=kids")
-        assert json.loads(home.stored()["views"])[0]["pause_keeps_own_rules"]
-        assert ask(home.console, "ALLOW add b.example lift-own-rules").exit_status != 0

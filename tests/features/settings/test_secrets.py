@@ -8,7 +8,7 @@ import pytest
 
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.config.devices_section import hash_id
-from dns_node.config.list_passwords import KEYS_SINCE, hide_keys, hide_secrets
+from dns_node.config.list_passwords import hide_keys, hide_secrets
 from dns_node.features.history.redaction import Redactor
 from dns_node.features.pools.stored import find_pool
 from dns_node.resolver.feeds.policy_settings import list_name
@@ -193,16 +193,6 @@ def test_what_an_older_release_has_stored_is_hidden(node):
     )
     asyncio.run(come_to_rest(node, Redactor))
     assert is_clean(stored(node)) and with_keys(node, hide_keys(URL)) == URL
-
-
-def test_older_members_get_the_secrets_themselves(tmp_path):
-    node = new_node(tmp_path, KEYS_SINCE - 1)
-    client = Client(node, "allow all")
-    put(client, "devices", [PHONE])
-    put(client, LISTS, [URL])
-    put(client, "recursion.policy.disabled_lists", [hide_keys(URL)])
-    assert ID in stored(node) and "***" not in stored(node)
-    node.close()
 
 
 def test_the_key_of_a_check_belongs_to_its_pool(node):

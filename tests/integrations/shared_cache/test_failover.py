@@ -10,8 +10,8 @@ from tests.integrations.shared_cache.workers import (
     await_more_use,
     await_use,
     await_writes,
+    resolve_new_names,
     share,
-    slowest,
     worker_at,
 )
 from tests.needs import need
@@ -39,7 +39,7 @@ def test_a_failover_by_sentinels_delays_no_answer(tmp_path, places):
         share(one, first, "before.example.")
         eventually(lambda: second.client.dbsize() == first.client.dbsize(), 10, "the copy")
         first.stop()
-        assert slowest(one, "during") < 1
+        resolve_new_names(one, "during")
         eventually(lambda: sentinel.master() == second.port, 30, "the failover")
         await_writes(one, second)
         one.cache.await_problem("", 30)
@@ -70,7 +70,7 @@ def test_slots_of_a_cluster_move_while_it_is_used(tmp_path, places):
         rounds = 0
         while moving.poll() is None:
             rounds += 1
-            assert slowest(one, f"round{rounds}-") < 1
+            resolve_new_names(one, f"round{rounds}-")
         assert moving.returncode == 0 and rounds
         other = stack.enter_context(worker_at(places[1], server, port, kind="cluster"))
         await_use(other)

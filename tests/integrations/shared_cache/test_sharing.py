@@ -14,8 +14,8 @@ from tests.integrations.shared_cache.workers import (
     await_shared,
     await_use,
     lookups,
+    resolve_new_names,
     share,
-    slowest,
     worker_at,
 )
 from tests.resolver.pipeline.clients import addresses, ask
@@ -114,8 +114,7 @@ def test_a_redis_that_is_killed_delays_nothing_and_is_used_again(tmp_path, place
         with Upstream() as server, worker_at(places[0], server, redis.port) as one:
             await_use(one)
             redis.stop()
-            slowest_s = slowest(one, "killed")
-            assert slowest_s < 1, "Redis timeouts are 2 s"
+            resolve_new_names(one, "killed")
             one.cache.await_problem("ConnectionError")
             assert not str(one.cache.problem).endswith("."), "STATUS goes on after it"
             looked_up = lookups(one)
@@ -135,10 +134,12 @@ def test_a_slow_redis_is_left_alone_until_it_is_quick_again(redis, places):
         with Upstream() as server, worker_at(places[0], server, way.port) as one:
             await_use(one)
             way.delay_s = 0.5
-            assert slowest(one, "slow") < 0.4
+            awaited = lookups(one) - one.count()["shared_cache_late"]
+            resolve_new_names(one, "slow")
+            assert lookups(one) - one.count()["shared_cache_late"] == awaited, "it waited for Redis"
             one.cache.await_problem("longer than 100 ms")
             late = one.count()["shared_cache_late"]
-            slowest(one, "still")
+            resolve_new_names(one, "still")
             assert one.count()["shared_cache_late"] == late <= 6
             way.delay_s = 0.0
             one.cache.await_problem("")

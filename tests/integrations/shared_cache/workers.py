@@ -2,7 +2,6 @@
 
 import contextlib
 import itertools
-import time
 
 import dns.rcode
 import msgspec
@@ -94,11 +93,7 @@ def await_writes(worker, redis):
     until(has_grown, "the shared cache is written again")
 
 
-def slowest(worker, head):
-    """Return the longest time that one of twenty new names took."""
-    took_s = []
+def resolve_new_names(worker, head):
+    """Assert that twenty new names are answered."""
     for number in range(20):
-        began_s = time.monotonic()
         assert addresses(ask(worker, f"{head}{number}.example.")) == ["192.0.2.1"]
-        took_s.append(time.monotonic() - began_s)
-    return max(took_s)

@@ -1,7 +1,6 @@
 """Whom a worker asks, and how."""
 
 import socket
-import time
 
 import dns.flags
 import dns.message
@@ -45,19 +44,17 @@ def test_an_upstream_that_ignores_a_type_is_asked_for_the_others(own_zones, mode
         for number in range(5):
             assert addresses(ask(worker, f"b{number}.example."))
         asked = len(server.asked)
-        began_s = time.monotonic()
         assert ask(worker, "other.example.", "HTTPS").rcode() == dns.rcode.SERVFAIL
-        assert len(server.asked) == asked and time.monotonic() - began_s < 0.5
+        assert len(server.asked) == asked
 
 
 def test_of_parallel_upstreams_the_first_good_answer_counts(own_zones):
-    with Upstream() as fast, Upstream(delay_s=2.0) as slow, Upstream(rcode=2) as failing:
-        slow.address = "192.0.2.2"
+    with Upstream() as fast, Upstream() as slow, Upstream(rcode=2) as failing:
+        slow.holds = True
         settings = forward(slow, failing, fast, mode="parallel")
         with WorkerProcess(own_zones, **settings) as worker:
-            began_s = time.monotonic()
             assert addresses(ask(worker, "web.elsewhere.test-zone.")) == ["192.0.2.1"]
-            assert time.monotonic() - began_s < 1.5
+            assert worker.count()["upstream_timeouts"] == 0
 
 
 def test_other_settings_hold_at_once(own_zones):
@@ -77,6 +74,5 @@ def test_a_server_that_refuses_connections_is_no_reason_to_wait(own_zones):
     dead.close()
     routes = [{"suffix": "example", "servers": [f"127.0.0.1:{port}"], "kind": "stub"}]
     with WorkerProcess(own_zones, **section(routes=routes)) as worker:
-        began_s = time.monotonic()
         assert ask(worker, "web.example.").rcode() == dns.rcode.SERVFAIL
-        assert time.monotonic() - began_s < 2
+        assert worker.count()["upstream_timeouts"] == 0

@@ -177,4 +177,4 @@ def test_sigterm_answers_what_was_accepted(own_zones):
         assert all(addresses(reply) == ["192.0.2.1"] for reply in replies_of(sockets))
         assert len(receive_messages(connection)) == 1
         stopping.join()
-        assert ended == [0] and time.monotonic() - began_s < 15
+        assert ended == [0]

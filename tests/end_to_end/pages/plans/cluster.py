@@ -23,9 +23,9 @@ PLANS = {
         checked={"docker ": Check(NO_ENGINE, "check_docker")},
     ),
     "guides/install.md": Plan(
-        needs=("jq", "venv"),
+        needs=("jq",),
         before={
-            "/usr/bin/python3 -m venv": "systemctl stop dns-node; uninstall",
+            "./scripts/install-python": "systemctl stop dns-node; uninstall",
             "systemctl enable --now dns-node@0": "configure_three_nodes",
             "./dns-node --query-loc": """
                 mkdir -p /etc/zones
@@ -43,7 +43,9 @@ PLANS = {
         },
         left_out={"apt install": "scripts/try-release installs the package, which takes minutes"},
         checked={
-            "/opt/dns-node/bin/pip": Check("the package index can't be reached", "check_program"),
+            "./scripts/install-python": Check("conda-forge can't be reached", "check_program"),
+            "/opt/dns-node/python/bin/python3": Check("that Python is not installed"),
+            "/opt/dns-node/bin/pip": Check("the package index can't be reached"),
             "./scripts/build-native": Check("it takes minutes", "check_script"),
             "systemctl restart systemd-resolved": Check("there is no systemd"),
         },
@@ -67,7 +69,9 @@ PLANS = {
         after={"systemctl kill": "soon is_ready_dns-node dns-node"},
         checked={
             "/opt/dns-node/bin/pip": Check("the package index can't be reached"),
-            "/usr/bin/python3 -m venv": Check("pip can't fill it again", "check_program"),
+            "rm -rf /opt/dns-node.previous && mv": Check("pip can't fill it again"),
+            "./scripts/install-python": Check("conda-forge can't be reached", "check_program"),
+            "/opt/dns-node/python/bin/python3": Check("that Python is not installed"),
             "./scripts/build-native": Check("it takes minutes", "check_script"),
             "git pull": Check("there is no other repository"),
         },
@@ -196,7 +200,7 @@ PLANS = {
     "development/simulation.md": Plan(
         left_out={
             "import pytest": "tests/end_to_end/test_simulated_time.py has it",
-            ".venv/bin/python -m tests.driver": "tests/driver/test_driver.py has it",
+            ".venv/bin/python -m tests.driver": "tests/driver/test_seeds.py has it",
             ".venv/bin/python -m tests.end_to_end": "tests/end_to_end/damage has it",
         },
     ),
