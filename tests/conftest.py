@@ -119,7 +119,7 @@ def pytest_runtest_makereport(
     if report.skipped and os.environ.get("CI") == "true" and not hasattr(report, "wasxfail"):
         may_lack = {"coredns", "go", "ipv6", "loop", "npm"}
         may_lack |= {"acme.sh", "docker-compose", "external-dns", "kustomize"}
-        may_lack |= {"adguard-home", "keycloak", "terraform", "venv"}
+        may_lack |= {"adguard-home", "keycloak", "terraform"}
         may_lack |= set() if shutil.which("cargo") else {"native"}
         if not set(_missing(report)) <= may_lack:
             report.outcome = "failed"

@@ -32,7 +32,8 @@ _measured: Costs = defaultdict(lambda: [0.0, 0.0])
 
 
 @cache
-def _recorded() -> Costs:
+def recorded() -> Costs:
+    """Return the seconds of the unmarked and of the marked tests of each module."""
     rows = map(str.split, FILE.read_text("utf-8").splitlines())
     return {module: [*map(float, seconds)] for module, *seconds in rows}
 
@@ -49,7 +50,7 @@ def choose_long(costs: dict[str, float], quick_s: float) -> set[str]:
 
 @cache
 def _long_modules() -> set[Path]:
-    unmarked = {module: seconds[0] for module, seconds in _recorded().items()}
+    unmarked = {module: seconds[0] for module, seconds in recorded().items()}
     return {ROOT / each for each in choose_long(unmarked, QUICK_S)}
 
 
@@ -93,7 +94,7 @@ def pytest_itemcollected(item: pytest.Item) -> None:
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Put the costliest modules first."""
-    items.sort(key=lambda item: -sum(_recorded().get(item.nodeid.partition("::")[0], ())))
+    items.sort(key=lambda item: -sum(recorded().get(item.nodeid.partition("::")[0], ())))
 
 
 def pytest_runtest_logreport(report: pytest.TestReport) -> None:
@@ -107,7 +108,7 @@ def pytest_terminal_summary(config: pytest.Config) -> None:
     if not config.getoption("record_costs"):
         return
     share = min(1, len(os.sched_getaffinity(0)) / (config.getoption("numprocesses") or 1))
-    costs = {module: old for module, old in _recorded().items() if (ROOT / module).exists()}
+    costs = {module: old for module, old in recorded().items() if (ROOT / module).exists()}
     for module, measured in _measured.items():
         pairs = zip(measured, costs.get(module, (0, 0)), strict=True)
         costs[module] = [new * share or old for new, old in pairs]

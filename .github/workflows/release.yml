@@ -22,6 +22,8 @@ jobs:
   test:
     needs: check-tag
     uses: ./.github/workflows/test.yml
+    with:
+      parts: '["quick", "rest 1/3", "rest 2/3", "rest 3/3", "others"]'
 
   # A run of its own, because measuring slows down the tests that wait for real timers.
   coverage:

@@ -1,4 +1,4 @@
-# Tests each pull request, and each push to main.  The release workflow calls it too.
+# Tests each pull request, and each push to main.  The release workflow has it run all tests.
 name: test
 
 on:
@@ -6,6 +6,11 @@ on:
   push:
     branches: [main]
   workflow_call:
+    inputs:
+      parts:
+        description: A JSON list with the arguments of .ci/run for each job.
+        type: string
+        required: true
 
 permissions:
   contents: read
@@ -19,13 +24,15 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [quick, rest 1/3, rest 2/3, rest 3/3, others, oldest]
+        part: ${{ fromJSON(inputs.parts || '[""]') }}
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     # Tests need root on Debian 12, and make network namespaces and mounts.
     container:
       image: rust:1.100-bookworm
       options: --privileged --init
+    env:
+      CI_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
     steps:
       # The upgrade test takes the previous release from the history.
       - uses: actions/checkout@v5

@@ -10,10 +10,9 @@ import os
 import re
 import sys
 from argparse import Namespace
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 
 from dns_node.cli.ctl_command import OWN_OPTIONS, VERB_OPTIONS, sort_arguments
-from dns_node.cli.subcommands import COMMANDS, run_subcommand
 from dns_node.config.option_parser import EXIT_USAGE, add_node_options, new_parser
 from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.diagnostics.printable import say
@@ -73,11 +72,15 @@ _FIRST_WORDS = {
 _OPTION = re.compile(r"(?<![\w-])(?:--?|\+)[a-z][a-z-]*=?")
 
 
-def run(words: Sequence[str], world: World) -> int:
+type Subcommands = Mapping[str, Callable[[list[str]], int]]
+"""Runs each subcommand with its arguments; '' is ``dns-node`` itself."""
+
+
+def run(words: Sequence[str], world: World, subcommands: Subcommands) -> int:
     """Print the script for a shell, or the candidates for a command line; return the status."""
     match words:
         case ["words", *typed]:
-            if found := candidates(typed or [""], world):
+            if found := candidates(typed or [""], world, subcommands):
                 say("\n".join(found))
             return 0
         case [shell] if shell in SCRIPTS:
@@ -89,12 +92,12 @@ def run(words: Sequence[str], world: World) -> int:
     return 0 if is_help else EXIT_USAGE
 
 
-def candidates(typed: Sequence[str], world: World) -> list[str]:
+def candidates(typed: Sequence[str], world: World, subcommands: Subcommands) -> list[str]:
     """Return the candidates for the last of the words *typed* after ``dns-node``."""
     *before, word = _rejoin(typed)
     # bash replaces only the part of the word that follows the last = or colon.
     kept = len(word) - (0 if typed[-1] in ("=", ":") else len(typed[-1]))
-    return [one[kept:] for one in _whole_words(before, word, world) if one[kept:]]
+    return [one[kept:] for one in _whole_words(before, word, world, subcommands) if one[kept:]]
 
 
 def _rejoin(typed: Sequence[str]) -> list[str]:
@@ -108,8 +111,10 @@ def _rejoin(typed: Sequence[str]) -> list[str]:
     return words
 
 
-def _whole_words(before: Sequence[str], word: str, world: World) -> list[str]:
-    name = before[0] if before and before[0] in COMMANDS else ""
+def _whole_words(
+    before: Sequence[str], word: str, world: World, subcommands: Subcommands
+) -> list[str]:
+    name = before[0] if before and before[0] in subcommands else ""
     previous = before[-1] if before else ""
     if previous in ("-n", "--node"):
         return _matching(word, _node_ids(_node_options(before[:-1]).config))
@@ -121,9 +126,9 @@ def _whole_words(before: Sequence[str], word: str, world: World) -> list[str]:
     if name == "ctl":
         return _ctl_words(_node_options(before), rest, word, world)
     if word.startswith(("-", "+")):
-        return _matching(word, _options(name, world))
+        return _matching(word, _options(subcommands[name]))
     if not before:
-        return _matching(word, filter(None, COMMANDS))
+        return _matching(word, filter(None, subcommands))
     return [] if rest else _matching(word, _FIRST_WORDS.get(name, ()))
 
 
@@ -167,10 +172,10 @@ def _console_words(options: Namespace, line: Sequence[str], world: World) -> lis
     return _matching(line[0].upper(), verb_table(FEATURES).names_at("ctl"))
 
 
-def _options(subcommand: str, world: World) -> list[str]:
+def _options(subcommand: Callable[[list[str]], int]) -> list[str]:
     """Return the options in the help text of *subcommand*."""
     # Wide enough that no option is broken at a hyphen.
     os.environ["COLUMNS"] = "1000"
     with contextlib.redirect_stdout(io.StringIO()) as text, contextlib.suppress(SystemExit):
-        run_subcommand(world, subcommand, ["--help"])
+        subcommand(["--help"])
     return _OPTION.findall(text.getvalue().partition("\nsubcommands:")[0])

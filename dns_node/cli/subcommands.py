@@ -1,6 +1,7 @@
 """The table of subcommands. Each is imported only when it runs, so that ``ctl`` starts quickly."""
 
 from collections.abc import Callable
+from functools import partial
 from typing import Final
 
 from dns_node.cli.short_commands import only_prints
@@ -32,7 +33,7 @@ COMMANDS: Final[dict[str, Callable[[], Callable[[list[str], World], int]]]] = {
     "import": lambda: import_command.import_command,
     "import-keys": lambda: signing_keys.import_keys,
     "query": lambda: query_command.run,
-    "completion": lambda: shell_completion.run,
+    "completion": lambda: _complete,
 }
 """Loads the function of each subcommand; '' is ``dns-node`` itself. That function takes the
 arguments and the world, and returns the exit status."""
@@ -45,3 +46,8 @@ def run_subcommand(world: World, name: str, words: list[str]) -> int:
     with without_collection():
         run = COMMANDS[name]()
     return run(words, world)
+
+
+def _complete(words: list[str], world: World) -> int:
+    subcommands = {name: partial(run_subcommand, world, name) for name in COMMANDS}
+    return shell_completion.run(words, world, subcommands)

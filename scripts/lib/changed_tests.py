@@ -54,7 +54,8 @@ def _git(*words: str) -> str:
     return subprocess.run(("git", *words), check=True, capture_output=True, text=True).stdout
 
 
-def _base_commit() -> str:
+def base_commit() -> str:
+    """Return the commit at which this branch has left its upstream branch."""
     for branch in "@{upstream}", "origin/main", "main":
         try:
             return _git("merge-base", "HEAD", branch).strip()
@@ -63,9 +64,10 @@ def _base_commit() -> str:
     return "HEAD"
 
 
-def changed_files() -> list[Path]:
-    """Return the files that differ from the upstream branch, with both names of a renamed file."""
-    names = _git("diff", "-z", "--name-only", "--no-renames", _base_commit(), "--")
+def changed_files(base: str = "") -> list[Path]:
+    """Return the files that differ from the commit *base*, or from the upstream branch, with both
+    names of a renamed file."""
+    names = _git("diff", "-z", "--name-only", "--no-renames", base or base_commit(), "--")
     names += _git("ls-files", "-z", "--others", "--exclude-standard")
     return sorted({Path(name) for name in names.split("\0") if name})
 
@@ -99,7 +101,7 @@ class Sources:
         folders = map(Path, ("dns_node", "scripts", "tests"))
         paths = sorted(path for folder in folders for path in folder.rglob("*.py"))
         self._texts = {path: path.read_text("utf-8") for path in paths}
-        self._tests = list(filter(_is_test, paths))
+        self.tests = list(filter(_is_test, paths))
         self._importers: defaultdict[str, set[Path]] = defaultdict(set)
         # Parsing all files would take several seconds, and miss the modules that run as processes.
         for path, text in self._texts.items():
@@ -110,6 +112,19 @@ class Sources:
                 names.update(_dotted(folder / "conftest.py") for folder in path.parents)
             for name in names:
                 self._importers[name].add(path)
+        self._helpers: defaultdict[Path, set[Path]] = defaultdict(set)
+        for helper in (path for path in paths if path.parts[0] == "tests"):
+            for importer in self._importers[_dotted(helper)]:
+                self._helpers[importer].add(helper)
+
+    def helpers_of(self, test: Path) -> set[Path]:
+        """Return the modules below `tests` that *test* imports, directly or not."""
+        found, waiting = set(), [test]
+        while waiting:
+            new = self._helpers[waiting.pop()] - found
+            found |= new
+            waiting += new
+        return found
 
     def _users(self, path: Path) -> set[Path]:
         """Return the modules that import *path*, or else those that name it or its folder."""
@@ -144,7 +159,7 @@ class Sources:
             test
             for declares, checks in DECLARATION_RULES.items()
             if any(text is None or re.search(declares, text, re.MULTILINE) for text in texts)
-            for test in self._tests
+            for test in self.tests
             if re.search(checks, self._texts[test]) and not declared_marks(test)
         ]
 
@@ -157,7 +172,7 @@ class Sources:
         folder = _test_folder(path)
         distances = self._distances(path)
         scores = {}
-        for test in self._tests:
+        for test in self.tests:
             shared_folders = len(os.path.commonprefix([folder.parts, test.parts[1:-1]]))
             if not shared_folders and test not in distances:
                 continue

@@ -11,7 +11,7 @@ runs:
   steps:
     - uses: actions/setup-node@v5
       with: {node-version: 26, package-manager-cache: false}
-    # For Kubernetes and the other versions of Python.
+    # For Kubernetes and Python.
     - uses: mamba-org/setup-micromamba@v3
       with: {init-shell: none, generate-run-shell: false, post-cleanup: none}
     - shell: bash

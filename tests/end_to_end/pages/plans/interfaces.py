@@ -55,8 +55,6 @@ PLANS = {
     ),
     "guides/kerberos.md": Plan(
         left_out={
-            "apt install": "the package index can't be reached",
-            "FROM dns-node": FOR_ANOTHER_PROGRAM,
             '"kerberos"': "test_kerberos.py has it",
             "kinit": "test_kerberos.py has it",
         },
