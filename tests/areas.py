@@ -26,14 +26,17 @@ AREAS = {
     "deploy/*": "deploy/helm/ deploy/kubernetes/ deploy/operator/ deploy/docker/",
     "page/*": "web/ dns_node/interfaces/http/",
     "driver/test_*": "dns_node/features/ dns_node/service/ dns_node/cluster/operations/ "
-    "dns_node/dns/",
+    "dns_node/dns/ dns_node/wire/ dns_node/config/",
     "driver/household/*": _BLOCKING,
     "chaos/*": _REPLICATION,
     "simulation/*": "dns_node/cluster/replication/ dns_node/cluster/members/",
     "model/*": "native/ dns_node/dns/answer/ dns_node/resolver/ dns_node/transports/",
+    "metrics/*": "metrics/",
     "rpl/*": _RESOLVER,
+    "resolver/**": _RESOLVER,
     "test_benchmarks.py": "scripts/bench",
     "test_building.py": f"{_PACKAGING} scripts/build-",
+    "test_changed_tests.py": "scripts/lib/changed_tests.py",
     "test_cli.py": f"dns-node scripts/build-native {_PROCESSES}",
     "test_cluster_script.py": "scripts/cluster scripts/lib/run_cluster.py scripts/lib/cluster_",
     "test_installing.py": f"{_PACKAGING} scripts/lib/lock_files.py",
@@ -45,7 +48,7 @@ AREAS = {
     "end_to_end/pages/*": "docs/ README.md dns_node/interfaces/console/",
     "end_to_end/peers/**": _RESOLVER,
     "end_to_end/upgrade/*": f"dns_node/store/ dns_node/cluster/ {_PROCESSES}",
-    "end_to_end/test_*backup*": "dns_node/features/backups/",
+    "end_to_end/test_*backup*": "dns_node/features/backups/ dns_node/cli/backup_commands.py",
     "end_to_end/test_restored_*": f"dns_node/features/backups/ {_REPLICATION}",
     "end_to_end/test_*sign*": _SIGNING,
     "end_to_end/test_*rollover*": _SIGNING,
@@ -60,7 +63,8 @@ AREAS = {
     "end_to_end/test_private_*": f"dns_node/features/views/ {_RESOLVER}",
     "end_to_end/test_reverse.py": "dns_node/features/reverse/",
     "end_to_end/test_blocking.py": _BLOCKING,
-    "end_to_end/test_*": f"{_PROCESSES} dns_node/cluster/ dns_node/interfaces/console/",
+    "end_to_end/test_*": f"{_PROCESSES} dns_node/cluster/ dns_node/interfaces/console/ "
+    "dns_node/cli/ dns_node/config/ deploy/requirements/run.txt",
 }
 """For a pattern of modules below `tests`, the beginnings of the paths that they are near. The first
 matching pattern counts."""

@@ -50,10 +50,3 @@ def python_for_everyone(monkeypatch: pytest.MonkeyPatch) -> str:
         if done.returncode == 0:
             return python
     pytest.skip("this checkout or its Python is for its owner alone")
-
-
-def hide_python(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    """Have children started with a Python that only root can reach, like one under /root."""
-    (private := tmp_path / "private").mkdir(mode=0o700)
-    (private / "venv").symlink_to(sys.prefix)
-    monkeypatch.setattr(sys, "executable", str(private / "venv/bin/python"))

@@ -14,8 +14,8 @@ COSTS = {module: sum(seconds) for module, seconds in recorded().items()}
 HEAVY = [module for module, cost_s in COSTS.items() if cost_s >= CHEAP_S and module not in ALWAYS]
 
 
-def selection_for(*changed, seed=0):
-    return select(COSTS, {each: count_near(each, changed, ()) for each in COSTS}, Random(seed))
+def selection_for(*changed):
+    return select(COSTS, {each: count_near(each, changed, ()) for each in COSTS}, Random(0))
 
 
 @pytest.mark.parametrize(
@@ -42,8 +42,8 @@ def test_no_change_exceeds_the_budget_or_leaves_out_the_rolling_upgrade():
 
 
 def test_every_heavy_module_gets_its_turn():
-    runs = Counter(each for seed in range(200) for each in selection_for(seed=seed).in_rotation)
-    assert runs.keys() == {*HEAVY}
+    runs = (select(COSTS, Counter(), Random(seed)).in_rotation for seed in range(500))
+    assert set().union(*runs) == {*HEAVY}
 
 
 def test_the_areas_name_what_exists():

@@ -212,8 +212,9 @@ def test_the_launcher_replaces_an_environment_of_an_older_python(machine):
     machine.lock().check_returncode()
     venv = machine.checkout / ".venv"
     machine.run(SYSTEM_PYTHON, "-m", "venv", "--without-pip", venv).check_returncode()
+    (venv / "no-download").touch()
     assert machine.launch() == (0, "1")
-    assert (venv / "bin/python").samefile(sys.executable)
+    assert (venv / "bin/python").samefile(sys.executable) and (venv / "no-download").exists()
 
 
 @pytest.mark.needs("venv")

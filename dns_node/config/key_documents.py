@@ -13,11 +13,15 @@ lazy import ast
 
 
 def document_of(section: type, key: Field[Any]) -> str:
-    """Return the documentation of *key*, which the dataclass *section* declares or inherits."""
+    """Return the documentation of *key*, which the dataclass *section* declares or inherits.
+    Return '' while an upgrade has replaced the source."""
     if given := key.metadata["document"]:
         return str(given)
     owner = next(each for each in section.__mro__ if key.name in each.__annotations__)
-    return _docstrings(owner.__module__)[owner.__name__, key.name]
+    try:
+        return _docstrings(owner.__module__)[owner.__name__, key.name]
+    except OSError, SyntaxError, KeyError:
+        return ""
 
 
 @cache

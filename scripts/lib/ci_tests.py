@@ -3,8 +3,9 @@
 The cheap modules and those in `ALWAYS` always run. The rest of the budget goes to heavy modules:
 first those near the change, and then others, in an order that differs with each commit.
 
-Its argument is a folder for the results: `modules`, and `needs`, which has the names from
-tests/needs.py that those modules mention, and `rust` if the Rust code has changed.
+Its argument is a folder for the results: `modules`; `postponed`, the number of near modules that
+are left out; and `needs`, which has the names from tests/needs.py that the modules mention, and
+`rust` if the Rust code has changed.
 """
 
 import os
@@ -20,9 +21,9 @@ from tests.areas import near_paths
 from tests.costs import declared_marks, recorded
 from tests.needs import CONDITIONS
 
-BUDGET_S = 2900
+BUDGET_S = 2200
 """What all selected modules may cost, by tests/costs.txt."""
-CHEAP_S = 12
+CHEAP_S = 8
 ALWAYS = (
     "tests/driver/test_three_nodes.py",
     "tests/end_to_end/pages/test_block_ads.py",
@@ -31,8 +32,15 @@ ALWAYS = (
     "tests/end_to_end/upgrade/test_in_place.py",
     "tests/end_to_end/upgrade/test_upgrade.py",
     "tests/page/test_zones.py",
+    "tests/test_architecture.py",
+    "tests/test_ci.py",
+    "tests/test_documents.py",
+    "tests/test_generated_files.py",
+    "tests/test_messages.py",
+    "tests/test_world_rule.py",
 )
-"""The rolling upgrade, the stored data of all releases, and one module of each main suite."""
+"""The rolling upgrade, the data of all releases, a module of each main suite, and the rules for all
+files."""
 
 
 @dataclass(frozen=True)
@@ -109,6 +117,7 @@ def main(results: Path) -> None:
     needs = [name for name in CONDITIONS if f'"{name}"' in text]
     needs += ["rust"] * any(name.startswith("native/") for name in changed)
     (results / "modules").write_text("".join(f"{each}\n" for each in chosen))
+    (results / "postponed").write_text(f"{len(selection.postponed)}\n")
     (results / "needs").write_text("".join(f"{each}\n" for each in needs))
 
 

@@ -40,6 +40,7 @@ class Release:
 def install_python(folder: Path) -> Path:
     """Install Python in *folder* as a user does, and return the program."""
     run(sys.executable, ROOT / "scripts/install-python", folder)
+    run(folder / "bin/python3", "-m", "ensurepip")  # The operator's base image has pip.
     return (folder / "bin/python3").resolve()
 
 

@@ -47,7 +47,7 @@ def test_a_new_installation_has_its_page_on_loopback_until_it_is_purged(system):
     system.build("dpkg --remove dns-node")
     assert system.path(CONFIG).exists()
     system.build("dpkg --purge dns-node")
-    assert not system.path(CONFIG).exists()
+    assert not system.path(CONFIG).exists() and not system.path("/opt/dns-node").exists()
 
 
 def test_purging_deletes_the_data_but_no_backup(system):
@@ -64,3 +64,14 @@ def test_an_upgrade_leaves_the_unedited_conffile_of_an_earlier_release_alone(sys
     install(system, "1", {"/DEBIAN/conffiles": f"{CONFIG}\n", CONFIG: "{}"})
     install_this_release(system)
     assert system.path(CONFIG).read_text() == "{}"
+
+
+@pytest.mark.parametrize("in_use", [{}, {"bin/release": "old"}])
+def test_an_interrupted_return_to_the_previous_files_can_be_finished(system, in_use):
+    install_this_release(system)
+    files = {".previous/bin/release": "old", ".refused/bin/release": "new", **in_use}
+    for name, text in files.items():
+        system.write(f"/opt/dns-node/{name}", text)
+    system.build("/var/lib/dpkg/info/dns-node.postinst configure 1")
+    assert [each.name for each in system.path("/opt/dns-node").iterdir()] == ["bin"]
+    assert system.path("/opt/dns-node/bin/release").read_text() == "new"

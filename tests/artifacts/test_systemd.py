@@ -91,6 +91,10 @@ def test_purging_leaves_nothing(system):
 
 def test_the_previous_release_hands_over_to_the_bundled_python_under_load(system):
     system.run("apt-get install -y --no-install-recommends ./previous.deb")
+    # That package has the native module of this release, which it refuses.
+    system.run(
+        "echo DNS_NODE_DATA_PATH=Python >>/etc/dns-node/node.env; systemctl restart dns-node"
+    )
     system.wait_for("dns-node ctl ADD: www.example.test A 192.0.2.7 force")
     pid = system.run("systemctl show --value -p MainPID dns-node").strip()
     assert system.run(f"readlink /proc/{pid}/exe").startswith("/usr/bin/python3")

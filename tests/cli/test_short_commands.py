@@ -53,6 +53,7 @@ def test_help_and_version_load_nothing_heavy(line):
 def test_ctl_loads_nothing_heavy(tmp_path):
     status, _, modules = run("ctl", "--data-dir", tmp_path, "STATUS")
     assert (status, modules & HEAVY) == (3, set())
+    assert "dns_node.interfaces.console.line_reader" not in modules
 
 
 def test_check_loads_only_the_configuration():

@@ -1,6 +1,7 @@
 """Every key of the configuration is documented and read."""
 
 import dataclasses
+import importlib
 import re
 from collections.abc import Iterator
 from pathlib import Path
@@ -69,3 +70,12 @@ def test_the_reference_has_exactly_the_keys_that_are_accepted():
 def test_every_key_is_described_by_a_sentence():
     for section, field in keys():
         assert document_of(section, field).endswith("."), field.name
+
+
+def test_a_key_whose_source_is_gone_has_no_description(tmp_path, monkeypatch):
+    source = tmp_path / "upgraded_section.py"
+    source.write_text((ROOT / "dns_node/config/limits_section.py").read_text())
+    monkeypatch.syspath_prepend(tmp_path)
+    section = importlib.import_module(source.stem).ResourceLimits
+    source.unlink()
+    assert document_of(section, dataclasses.fields(section)[0]) == ""

@@ -13,7 +13,7 @@ from tests.end_to_end.upgrade.releases import old_variables
 from tests.end_to_end.waiting import eventually
 
 DEADLINE_S = 90
-RELEASE_1_3 = "a2eb4ca5"
+RELEASE_1_4 = "b11e826d"
 MISTYPED = {"rules": ["allow transfer from 192.0.2.300"]}
 IN_WORKERS = "import sys, os\nif 'worker_start' in sys.orig_argv[-1]:\n    "
 
@@ -99,10 +99,10 @@ def test_the_alarm_outlasts_the_node_process_and_ends_with_an_upgrade(one):
 
 @pytest.mark.slow
 @pytest.mark.needs("previous-release")
-def test_release_1_3_keeps_running_and_the_new_release_starts_after_a_stop(cluster_of, tmp_path):
+def test_release_1_4_keeps_running_and_the_new_release_starts_after_a_stop(cluster_of, tmp_path):
     installed = tmp_path / "installed"
     installed.mkdir()
-    archive = subprocess.check_output(["git", "archive", RELEASE_1_3, "dns_node"], cwd=ROOT)
+    archive = subprocess.check_output(["git", "archive", RELEASE_1_4, "dns_node"], cwd=ROOT)
     subprocess.run(["tar", "-x"], input=archive, cwd=installed, check=True)
     one = cluster_of(nodes=1)
     one.releases[0], one.variables[0] = installed, old_variables(installed)
@@ -112,7 +112,7 @@ def test_release_1_3_keeps_running_and_the_new_release_starts_after_a_stop(clust
     shutil.rmtree(installed / "dns_node")
     (installed / "dns_node").symlink_to(ROOT / "dns_node")
     process.signal(signal.SIGUSR2)
-    process.err.wait_for("refused.*before 1.4", deadline_s=DEADLINE_S)
+    process.err.wait_for("refused.*before 2.0", deadline_s=DEADLINE_S)
     assert process.pid_of("worker") == worker
     assert one.values(0, "example.com", "SOA", timeout_s=10)
 

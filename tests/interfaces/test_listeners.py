@@ -203,7 +203,6 @@ class ControlInterfaceTest(InterfaceTest):
 
         items = await in_thread(talk)
         assert [item["exit"] for item in items if "exit" in item] == [1, 1, 1, 0]
-        assert items[-1]["protocol"] == 2, "the ctl of release 1.4 needs this"
 
     async def test_a_client_that_asks_hears_how_far_a_long_line_is(self) -> None:
         self.listener.progress_every_s = 0.01

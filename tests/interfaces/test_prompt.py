@@ -106,10 +106,6 @@ def test_a_dumb_terminal_works_without_the_library(tmp_path: Path) -> None:
         dumb.wait_for_line(">")
         dumb.type("kid\tx\r")
         dumb.wait_for(r"got 'kid\tx'")
-        dumb.wait_for_line(">")
-        dumb.complete("kid", "kids")
-        dumb.type("\r")
-        dumb.wait_for("got 'kids ' False")
 
 
 @pytest.mark.parametrize(

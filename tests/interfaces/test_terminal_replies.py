@@ -26,7 +26,7 @@ from tests.interfaces.fake_node import VERBS, ask, session_at
         "SHOW a.example",
         "BLOCK add a.example",
         "remove node 2",
-        "SERVICE add tiktok device=Tablet alone",
+        "SERVICE add tiktok device=Tablet",
     ],
 )
 def test_a_final_semicolon_is_dropped(line, end):

@@ -18,7 +18,7 @@ from tests.worlds import WORLD
 
 KILLED_HELPER = """
 import itertools
-from dns_node.system.process import HelperProcess
+from dns_node.system.helper_process import HelperProcess
 HelperProcess("test", ["sh", "-c", "kill -9 $$"], OomKills(itertools.count().__next__)).wait()
 """
 

@@ -179,12 +179,14 @@ def test_tcp_has_no_limit(four):
 
 def learn_cookie(four, address):
     """Return the cookie that a client at *address* learns, in the way of a true one."""
+    before = four.count("queries_udp")
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as udp:
         udp.bind((address, 0))
         udp.settimeout(DEADLINE_S)
         udp.connect(("127.0.0.1", four.port))
         udp.send(query("cookie.example.", CLIENT_COOKIE).to_wire())
         reply = dns.message.from_wire(udp.recv(65535))
+        wait_until(lambda: four.count("queries_udp") > before)  # It counts after the reply.
         return reply.options[0].to_wire()
 
 

@@ -83,7 +83,7 @@ class _Line(NamedTuple):
 
     text: str
     is_typed: bool = False
-    reader: ScriptReader | LineReader | None = None
+    reader: "ScriptReader | LineReader | None" = None  # noqa: UP037  # NamedTuple would load them.
     confirm: Callable[[], bool] | None = None
 
 

@@ -14,6 +14,7 @@ from tests.driver.cluster_site import DISK_OCTETS
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.damage.mishaps import FAILED, KINDS, Mishaps, run_trials
 from tests.end_to_end.damage.remedies import Operator
+from tests.end_to_end.upgrade.releases import PREVIOUS
 from tests.end_to_end.waiting import eventually
 from tests.simulator.namespace import FOLDER, mount_disk, run_isolated
 from tests.simulator.running import simulating, simulation, world
@@ -145,6 +146,9 @@ def crash_during_migration(release, stride):
 
 
 @pytest.mark.parametrize("stride", [15, pytest.param(1, marks=pytest.mark.soak)])
-@pytest.mark.parametrize("release", released.RELEASES)
+@pytest.mark.parametrize(
+    "release",
+    [r for r in released.RELEASES if PREVIOUS.schema < STORE_SCHEMA or r != PREVIOUS.commit[:8]],
+)
 def test_stored_data_survives_a_crash_during_its_migration(release, stride):
     assert run_isolated(crash_during_migration, release, stride) > 1

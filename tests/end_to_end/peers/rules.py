@@ -2,8 +2,10 @@
 
 from enum import Enum
 
+import dns.rdatatype
+
 from tests.end_to_end.peers.comparison import Comparison
-from tests.end_to_end.peers.questions import FAILURE
+from tests.end_to_end.peers.questions import FAILURE, Client, Result
 from tests.end_to_end.peers.tolerated import TOLERATED, Tolerated
 
 
@@ -37,8 +39,26 @@ def evaluate(comparison: Comparison) -> Violation | Tolerated | None:
 
 def evaluate_alone(comparison: Comparison) -> Violation | None:
     """Like `evaluate`, but only by the servers' data, so that no choice of a peer matters."""
-    if comparison.node == comparison.right:
+    if comparison.node == comparison.right or _is_unavoidable(comparison):
         return None
     if comparison.is_altered:
         return None if comparison.node == FAILURE else Violation.ACCEPTS_ALTERED
     return Violation.WRONG
+
+
+def _is_unavoidable(each: Comparison) -> bool:
+    """Return whether the servers, or the validating client, rule out the right answer."""
+    is_validated = each.question.client is Client.VALIDATOR
+    no_data, no_name = Result("NOERROR"), Result("NXDOMAIN")
+    match each.kind, dns.rdatatype.to_text(each.question.rrtype):
+        case ("aaaa-refused", "AAAA") | ("https-refused", "HTTPS"):
+            return each.node == FAILURE
+        case "compact-denial", _:
+            return (each.right, each.node) == (no_name, no_data)
+        case "non-terminal-nxdomain", _:
+            return (each.right, each.node) == (no_data, no_name)
+        case "dnames", "CNAME":  # The client asks for a DS record below the DNAME.
+            return is_validated and each.node == FAILURE
+        case "altered-denials", _:  # The client asks with CD, and accepts a false proof itself.
+            return is_validated and each.node == no_data
+    return False

@@ -16,7 +16,7 @@ def parent(node):
         "DEVICE add Phone 192.0.2.2",
         'SETTINGS views [{"name": "kids", "devices": ["Tablet", "Phone"], "schedule": '
         '[{"from": "20:00", "to": "07:00", "block_all": true}]}]',
-        "BLOCK add games.example secret.example device=Tablet alone",
+        "BLOCK add games.example secret.example device=Tablet",
         "ALLOW add school.example",
     ):
         reply = ask(session_at(node), line)

@@ -14,7 +14,7 @@ from dns_node.wire.rrset import RRset
 from tests.cluster.operations.commands import add, candidates
 from tests.features.backups.places import CLUSTER, altered, backup_of, reading, store_in, verify
 from tests.fork_server import ROOT, run
-from tests.other_user import hide_python, nobody, reachable_folder
+from tests.other_user import nobody, reachable_folder
 from tests.worlds import WORLD
 
 
@@ -175,8 +175,7 @@ def test_the_command_line_backs_up_verifies_and_says_what_is_wrong(node, tmp_pat
 
 
 @pytest.mark.needs("root")
-def test_root_reads_the_store_as_its_owner_and_writes_the_backup_as_root(tmp_path, monkeypatch):
-    hide_python(monkeypatch, tmp_path)
+def test_root_reads_the_store_as_its_owner_and_writes_the_backup_as_root(tmp_path):
     with reachable_folder() as folder:
         node, precious = folder / "node", tmp_path / "precious"
         with store_in(node):

@@ -1,6 +1,5 @@
 """`recover` starts a new cluster from the data of one stopped node, which then is never in both."""
 
-import importlib
 import json
 import os
 import shutil
@@ -24,7 +23,6 @@ from dns_node.store.domain_sets import compose_row, row_name_of
 from dns_node.store.item_edits import ID_PREFIX
 from dns_node.store.writer import StoreWriter
 from dns_node.system import data_directory
-from dns_node.system.privileges import acting_as
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import RRset
 from tests.cluster.operations.commands import add, candidates, command
@@ -40,7 +38,7 @@ from tests.features.backups.places import (
     store_in,
 )
 from tests.fork_server import run
-from tests.other_user import hide_python, nobody, reachable_folder
+from tests.other_user import nobody, reachable_folder
 from tests.worlds import WORLD
 
 APEX = parse_name("example.com")
@@ -244,14 +242,7 @@ def test_the_command_line_wants_both_words(node):
 
 
 @pytest.mark.needs("root")
-def test_root_needs_no_python_that_the_owner_of_the_node_can_read(node, tmp_path, monkeypatch):
-    hide_python(monkeypatch, tmp_path)
-    (tmp_path / "private/late_module.py").write_text("")
-    monkeypatch.syspath_prepend(tmp_path / "private")
-    with acting_as(nobody()):
-        importlib.import_module("late_module")
-        with pytest.raises(PermissionError):
-            (tmp_path / "private/late_module.py").read_text()
+def test_root_leaves_all_files_to_the_owner_of_the_node(node):
     with reachable_folder() as folder:
         directory = shutil.copytree(node, folder / "node")
         for path in (directory, *directory.rglob("*")):

@@ -46,7 +46,7 @@ from tests.features.backups.places import (
 )
 from tests.fork_server import run
 from tests.model.test_store_against_dict import QUICK, commands
-from tests.other_user import hide_python, nobody, reachable_folder
+from tests.other_user import nobody, reachable_folder
 from tests.worlds import WORLD
 
 APEX = parse_name("example.com")
@@ -278,7 +278,6 @@ def test_a_full_disk_is_said_and_leaves_nothing(made, tmp_path, monkeypatch):
 
 @pytest.mark.needs("root")
 def test_what_root_restores_belongs_to_the_user_that_the_node_becomes(made, tmp_path, monkeypatch):
-    hide_python(monkeypatch, tmp_path)
     assert made.stat().st_mode & 0o077 == 0, "only root reads the backup"
     with reachable_folder() as folder:
         new = folder / "new"

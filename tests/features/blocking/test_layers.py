@@ -121,7 +121,7 @@ def test_a_rule_for_a_listed_device_is_for_that_device_only(home):
     views = home.stored()["views"]
     for line in (
         "ALLOW a.example",
-        "ALLOW b.example alone",
+        "ALLOW b.example",
         "BLOCKING more-time",
         "BLOCKING pause",
     ):
@@ -129,7 +129,6 @@ def test_a_rule_for_a_listed_device_is_for_that_device_only(home):
         assert blocked_for(home, "a.example") == ["Phone"]
     assert is_refused(home, "BLOCKING schedule remove 00:00-24:00 device=Tablet")
     assert home.stored()["views"] == views
-    assert is_refused(home, "BLOCK c.example alone")
 
 
 @pytest.mark.parametrize(

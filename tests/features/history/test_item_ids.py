@@ -97,7 +97,7 @@ def test_a_whole_list_renames_a_device_that_keeps_an_address_or_else_warns(node,
 
 def test_a_device_keeps_its_rules_if_one_edit_changes_its_name_and_its_address(node):
     do(node, "VIEW add kids", "DEVICE add one 10.0.0.1 view=kids")
-    do(node, "BLOCK add a.example device=one alone", "SETTINGS logging.ignored_clients add one")
+    do(node, "BLOCK add a.example device=one", "SETTINGS logging.ignored_clients add one")
     client, before = Client(node, "allow all"), settings(node)
     client.ask("PUT", "/v1/devices/one", {"name": "two", "addresses": ["10.0.0.2"]})
     expected = json.dumps(before).replace('"one"', '"two"').replace("10.0.0.1", "10.0.0.2")

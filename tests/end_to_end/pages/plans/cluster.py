@@ -69,7 +69,7 @@ PLANS = {
         after={"systemctl kill": "soon is_ready_dns-node dns-node"},
         checked={
             "/opt/dns-node/bin/pip": Check("the package index can't be reached"),
-            "rm -rf /opt/dns-node.previous && mv": Check("pip can't fill it again"),
+            "mv /opt/dns-node": Check("pip can't fill it again"),
             "./scripts/install-python": Check("conda-forge can't be reached", "check_program"),
             "/opt/dns-node/python/bin/python3": Check("that Python is not installed"),
             "./scripts/build-native": Check("it takes minutes", "check_script"),
