@@ -32,6 +32,7 @@ AREAS = {
     "simulation/*": "dns_node/cluster/replication/ dns_node/cluster/members/",
     "model/*": "native/ dns_node/dns/answer/ dns_node/resolver/ dns_node/transports/",
     "metrics/*": "metrics/",
+    "simulator/*": "dns_node/system/",
     "rpl/*": _RESOLVER,
     "resolver/**": _RESOLVER,
     "test_benchmarks.py": "scripts/bench",
@@ -41,6 +42,7 @@ AREAS = {
     "test_cluster_script.py": "scripts/cluster scripts/lib/run_cluster.py scripts/lib/cluster_",
     "test_installing.py": f"{_PACKAGING} scripts/lib/lock_files.py",
     "test_test_script.py": "scripts/test tests/selection.py tests/time_limits.py",
+    "test_toolchain.py": "scripts/lib/toolchain.py scripts/lib/downloads.py",
     "end_to_end/damage/*": "dns_node/store/ dns_node/features/storage/ "
     "dns_node/cluster/replication/journal",
     "end_to_end/hierarchy/*": _RESOLVER,

@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 
-from scripts.lib.ci_tests import ALWAYS, BUDGET_S, CHEAP_S, count_near, select
+from scripts.lib.ci_tests import ALWAYS, BUDGET_S, CHEAP_S, nearness_of, select
 from tests.areas import AREAS, near_paths
 from tests.costs import ROOT, recorded
 
@@ -15,7 +15,7 @@ HEAVY = [module for module, cost_s in COSTS.items() if cost_s >= CHEAP_S and mod
 
 
 def selection_for(*changed):
-    return select(COSTS, {each: count_near(each, changed, ()) for each in COSTS}, Random(0))
+    return select(COSTS, {each: nearness_of(each, changed, ()) for each in COSTS}, Random(0))
 
 
 @pytest.mark.parametrize(

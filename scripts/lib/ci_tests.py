@@ -8,6 +8,7 @@ are left out; and `needs`, which has the names from tests/needs.py that the modu
 `rust` if the Rust code has changed.
 """
 
+import math
 import os
 import subprocess
 import sys
@@ -21,9 +22,11 @@ from tests.areas import near_paths
 from tests.costs import declared_marks, recorded
 from tests.needs import CONDITIONS
 
-BUDGET_S = 2200
+BUDGET_S = 2000
 """What all selected modules may cost, by tests/costs.txt."""
-CHEAP_S = 8
+RUST_CHECKS_S = 350
+"""The share of the budget that the Rust linter and the fuzzer take when they run."""
+CHEAP_S = 6
 ALWAYS = (
     "tests/driver/test_three_nodes.py",
     "tests/end_to_end/pages/test_block_ads.py",
@@ -54,9 +57,12 @@ class Selection:
 
 
 def select(
-    costs: Mapping[str, float], nearness: Mapping[str, int], rng: Random, budget_s: float = BUDGET_S
+    costs: Mapping[str, float],
+    nearness: Mapping[str, float],
+    rng: Random,
+    budget_s: float = BUDGET_S,
 ) -> Selection:
-    """Choose among the modules in *costs*. *nearness* counts the changed files near each."""
+    """Choose among the modules in *costs*, the nearest first."""
     always = [each for each in costs if costs[each] < CHEAP_S or each in ALWAYS]
     left_s = budget_s - sum(costs[each] for each in always)
     heavy = sorted(costs.keys() - always)
@@ -72,13 +78,13 @@ def select(
     return selection
 
 
-def count_near(module: str, changed: Collection[str], helpers: Collection[Path]) -> int:
-    """Return how many *changed* files are near *module*, which uses *helpers*. A change of the
-    module itself counts as all of them."""
+def nearness_of(module: str, changed: Collection[str], helpers: Collection[Path]) -> float:
+    """Return how near the *changed* files are to *module*, which uses *helpers*; 0 if none is.
+    A file counts for more if the area that it is in is narrow."""
     if module in changed:
-        return len(changed)
-    beginnings = (*near_paths(module), *map(str, helpers))
-    return sum(name.startswith(beginnings) for name in changed)
+        return math.inf
+    areas = sorted((*near_paths(module), *map(str, helpers)), key=len, reverse=True)
+    return sum(next((len(each) for each in areas if name.startswith(each)), 0) for name in changed)
 
 
 def _git(*words: str) -> str:
@@ -102,8 +108,10 @@ def main(results: Path) -> None:
     modules = [each for each in sources.tests if "soak" not in declared_marks(each)]
     helpers = {str(each): sources.helpers_of(each) for each in modules}
     costs = {each: sum(recorded().get(each, ())) for each in helpers}
-    nearness = {each: count_near(each, changed, helpers[each]) for each in costs}
-    selection = select(costs, nearness, Random(_git("rev-parse", "HEAD")))
+    nearness = {each: nearness_of(each, changed, helpers[each]) for each in costs}
+    has_rust = any(name.startswith("native/") for name in changed)
+    budget_s = BUDGET_S - RUST_CHECKS_S * has_rust
+    selection = select(costs, nearness, Random(_git("rev-parse", "HEAD")), budget_s)
     print(f"{len(changed)} files have changed. {len(selection.always)} modules always run.")
     for title, listed in (
         ("Near the change", selection.near),
@@ -115,7 +123,7 @@ def main(results: Path) -> None:
     files = {path for each in chosen for path in (Path(each), *helpers[each])}
     text = "".join(map(Path.read_text, files - {Path("tests/needs.py"), Path("tests/conftest.py")}))
     needs = [name for name in CONDITIONS if f'"{name}"' in text]
-    needs += ["rust"] * any(name.startswith("native/") for name in changed)
+    needs += ["rust"] * has_rust
     (results / "modules").write_text("".join(f"{each}\n" for each in chosen))
     (results / "postponed").write_text(f"{len(selection.postponed)}\n")
     (results / "needs").write_text("".join(f"{each}\n" for each in needs))
