@@ -11,7 +11,7 @@ import os
 import re
 import sys
 from collections.abc import MutableMapping
-from dataclasses import dataclass
+from typing import NamedTuple
 
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.utf8 import TextStream, decode_text_file, describe_invalid_utf8
@@ -22,8 +22,7 @@ _READ_OCTETS_MAX = 2 * SECRET_OCTETS_MAX + 4
 STANDARD_INPUT = "-"
 
 
-@dataclass(frozen=True, slots=True)
-class SecretSpec:
+class SecretSpec(NamedTuple):
     """Describes a secret to read: its *name* in prompts and errors ("join token"), the *option*
     that names its file ("--token-file"), and its environment *variable* ("DNS_NODE_TOKEN")."""
 

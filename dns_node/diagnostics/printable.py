@@ -16,15 +16,15 @@ from collections.abc import Iterator, Sequence
 from functools import cache
 from typing import Final, TextIO
 
-_UNSAFE: Final = re.compile("[\0-\x08\n-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069\ud800-\udfff]")
+_UNSAFE: Final = "[\0-\x08\n-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069\ud800-\udfff]"
 """Control characters except the tab, characters that end a line or change its direction, and lone
-surrogates."""
+surrogates. Most commands need neither pattern of this module, so `re` compiles them on demand."""
 
 # Unicode reserves these noncharacters for a program's internal use.
 _COPY_START: Final = "\ufdd0"
 _COPY_END: Final = "\ufdd1"
 _FIXED_SPACE: Final = "\ufdd2"
-_TO_COPY: Final = re.compile(f"{_COPY_START}([^{_COPY_START}{_COPY_END}]*){_COPY_END}")
+_TO_COPY: Final = f"{_COPY_START}([^{_COPY_START}{_COPY_END}]*){_COPY_END}"
 
 _ASCII_PUNCTUATION: Final = {"…": "...", "→": "->", "–": "-", "—": "-", "·": "-", "µ": "u"}
 
@@ -42,7 +42,7 @@ def _escapes() -> dict[int, str]:
         ord("\n"): r"\n",
         ord("\r"): r"\r",
     }
-    return {number: text for number, text in escapes.items() if _UNSAFE.match(chr(number))}
+    return {number: text for number, text in escapes.items() if re.match(_UNSAFE, chr(number))}
 
 
 def _as_escapes(error: UnicodeError) -> tuple[str, int]:
@@ -72,7 +72,7 @@ def tolerate_encoding(stream: TextIO, *, is_json: bool = False) -> None:
 
 def printable(text: str) -> str:
     r"""Return *text* as one line, with control characters escaped (for example as ``\x1b``)."""
-    is_safe = text.isprintable() or not _UNSAFE.search(text)
+    is_safe = text.isprintable() or not re.search(_UNSAFE, text)
     return text if is_safe else text.translate(_escapes())
 
 
@@ -120,13 +120,13 @@ def to_copy(text: str) -> str:
 
 def without_copy_marks(text: str) -> str:
     """Return *text* without the marks of `to_copy`."""
-    return _TO_COPY.sub(r"\1", text)
+    return re.sub(_TO_COPY, r"\1", text)
 
 
 def say_report(text: str) -> None:
     """Like `say`, for sentences on standard output. On a terminal, all lines break at spaces,
     except in the parts that are marked with `to_copy`."""
-    text = _TO_COPY.sub(lambda part: part[1].replace(" ", _FIXED_SPACE), printable_lines(text))
+    text = re.sub(_TO_COPY, lambda part: part[1].replace(" ", _FIXED_SPACE), printable_lines(text))
     say(fit_to_terminal(text, sys.stdout, may_break_indented=True).replace(_FIXED_SPACE, " "))
 
 
