@@ -6,10 +6,10 @@ Python discards those strings, so they are taken from the source when somebody f
 import sys
 from dataclasses import Field
 from functools import cache
-from itertools import pairwise
-from pathlib import Path
+from itertools import groupby, pairwise
 from typing import Any
-lazy import ast
+lazy from ast import literal_eval
+lazy from tokenize import NAME, NEWLINE, STRING, TokenError, tokenize
 
 
 def document_of(section: type, key: Field[Any]) -> str:
@@ -20,18 +20,24 @@ def document_of(section: type, key: Field[Any]) -> str:
     owner = next(each for each in section.__mro__ if key.name in each.__annotations__)
     try:
         return _docstrings(owner.__module__)[owner.__name__, key.name]
-    except OSError, SyntaxError, KeyError:
+    except OSError, TokenError, KeyError:
         return ""
 
 
 @cache
 def _docstrings(module: str) -> dict[tuple[str, str], str]:
-    """Return the docstring of each field in *module* as one line, by class and field name."""
-    found = {}
-    for section in ast.parse(Path(str(sys.modules[module].__file__)).read_bytes()).body:
-        if isinstance(section, ast.ClassDef):
-            for pair in pairwise(section.body):
-                match pair:
-                    case ast.AnnAssign(ast.Name(name)), ast.Expr(ast.Constant(str(text))):
-                        found[section.name, name] = " ".join(text.split())
+    """Return the docstring of each field in *module* as one line, by class and field name.
+    Syntax trees would leave the process two megabytes larger, so this reads tokens."""
+    found, section = {}, ""
+    with open(str(sys.modules[module].__file__), "rb") as source:
+        tokens = (
+            each for each in tokenize(source.readline) if each.type in (NAME, STRING, NEWLINE)
+        )
+        groups = groupby(tokens, lambda each: each.type == NEWLINE)
+        lines = (list(line) for is_end, line in groups if not is_end)
+        for before, (first, *rest) in pairwise(lines):
+            if first.string == "class":
+                section = rest[0].string
+            elif first.type == STRING:
+                found[section, before[0].string] = " ".join(literal_eval(first.string).split())
     return found

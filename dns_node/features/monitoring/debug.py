@@ -1,10 +1,10 @@
 """CPU and memory profiles of the node process, for diagnosing performance problems."""
 
-import cProfile
 import io
-import pstats
-import tracemalloc
 from typing import Annotated, Final, Literal
+lazy import cProfile
+lazy import pstats
+lazy import tracemalloc
 
 from msgspec import Meta, Struct
 from twisted.internet.defer import DeferredLock
