@@ -3,10 +3,11 @@
 import base64
 import json
 import ssl
-import threading
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
 from pathlib import Path
 from urllib.parse import parse_qs, urlsplit
+
+from tests.end_to_end.web_servers import Listener
 
 USER, PASSWORD = "admin", "a password"
 ENDLESS_OCTETS = 10 << 20
@@ -22,23 +23,20 @@ class PanelLists:
         self.domains: list[str] = []
         self.state = "well"
         self.looks = 0
-        self._server = ThreadingHTTPServer(("127.0.0.1", 0), _handler(self))
+        self.tls: ssl.SSLContext | None = None
+        self._server = Listener(_handler(self))
         self.url = f"http://127.0.0.1:{self._server.server_port}"
-        self._thread = threading.Thread(target=self._server.serve_forever)
-        self._thread.start()
 
     def use_tls(self, certificate: Path) -> None:
-        """Take only HTTPS from now on, with a *certificate* that is followed by its key."""
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        context.load_cert_chain(certificate)
-        self._server.socket = context.wrap_socket(self._server.socket, server_side=True)
+        """Take only HTTPS from now on, with a *certificate* that is followed by its key. This
+        works only in real time."""
+        self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        self.tls.load_cert_chain(certificate)
         self.url = self.url.replace("http:", "https:")
 
     def stop(self) -> None:
         """Answer no more."""
-        self._server.shutdown()
         self._server.server_close()
-        self._thread.join(10)
 
     def page(self, number: int) -> bytes:
         """Return a page as DirectAdmin sends it: rows under their numbers, and `info`."""
@@ -57,6 +55,11 @@ def _handler(panel: PanelLists) -> type[BaseHTTPRequestHandler]:
     basic = "Basic " + base64.b64encode(f"{USER}:{PASSWORD}".encode()).decode()
 
     class Handler(BaseHTTPRequestHandler):
+        def setup(self) -> None:
+            if panel.tls:
+                self.request = panel.tls.wrap_socket(self.request, server_side=True)
+            super().setup()
+
         def do_GET(self) -> None:  # noqa: N802
             fields = parse_qs(urlsplit(self.path).query)
             is_in = self.headers["Cookie"] == "session=s3cret"

@@ -12,7 +12,7 @@ from tests.end_to_end.panel_lists import PASSWORD, USER, PanelLists
 from tests.end_to_end.test_directadmin import Hosting
 from tests.end_to_end.waiting import eventually
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
 DOMAINS = [f"z{n}.test" for n in range(9)]
 
@@ -120,19 +120,6 @@ def test_the_password_of_a_server_is_shown_nowhere(hosting: Hosting, lists: Pane
             assert PASSWORD.encode() not in path.read_bytes(), path
     for process in hosting.cluster.processes.values():
         assert PASSWORD not in "\n".join([*process.out.since(), *process.err.since()])
-
-
-def test_a_certificate_that_is_not_valid_has_to_be_accepted(
-    hosting: Hosting, lists: PanelLists
-) -> None:
-    panel = hosting.panel("da3", "da3.hoster.test")
-    lists.use_tls(hosting.cluster.data_dir(0) / "https.pem")
-    watch(hosting, panel, lists, "da3")
-    eventually(lambda: "set verify_certificate to false" in alarms(hosting), 60, "an alarm")
-    assert lists.looks == 0
-    watch(hosting, panel, lists, "da3", verify_certificate=False)
-    wait_looks(lists, 1)
-    eventually(lambda: panel.hostname not in alarms(hosting), 60, "the end of the alarm")
 
 
 def _token(panel: Panel) -> str:

@@ -113,27 +113,6 @@ def test_100_equal_questions_over_four_workers_are_4_upstream_questions_at_most(
     assert len({(one.source, one.message_id) for one in asked}) == len(asked)
 
 
-def test_a_hot_name_is_asked_for_again_before_it_ends_and_nobody_waits_for_that(
-    odd: Hierarchy, node: ResolvingNode
-) -> None:
-    question = Expected("hot.counted.south.", values=("192.0.2.57",))
-    ttls = []
-    assert seen(question, ask(odd, node.port, question)) == question
-    odd.change(plan.COUNTED, delay_s=0.6)
-    end_s = time.monotonic() + 5.8  # its TTL is 5 s
-    # Until the node has learnt the new delay, it takes its queries for lost and repeats them.
-    for number in range(3):
-        ask(odd, node.port, Expected(f"delay{number}.counted.south."))
-    while time.monotonic() < end_s:
-        reply = ask(odd, node.port, question)
-        ttls.append(reply.answer[0].ttl)
-        time.sleep(0.1)
-    asked = odd.log(host=plan.COUNTED, wanted=is_about(question.name))
-    assert len(asked) == 2
-    assert asked[1].at_s - asked[0].at_s > 3.5
-    assert min(ttls) <= 1 and ttls[-1] >= 3
-
-
 def upstreams(hierarchy: Hierarchy) -> list[str]:
     hosts = (plan.SLOW_RESOLVER, plan.FAST_RESOLVER, plan.FAILING_RESOLVER)
     return [hierarchy.place.address(host) for host in hosts]

@@ -37,8 +37,11 @@ def evaluate(comparison: Comparison) -> Violation | Tolerated | None:
     return next((row for row in TOLERATED if row.covers(comparison)), Violation.UNEXPLAINED)
 
 
-def evaluate_alone(comparison: Comparison) -> Violation | None:
-    """Like `evaluate`, but only by the servers' data, so that no choice of a peer matters."""
+def evaluate_alone(comparison: Comparison) -> Violation | Tolerated | None:
+    """Like `evaluate`, but by the servers' data, so that no choice of a peer can fail the node.
+    Unbound only judges the AD bit of an answer that both have right."""
+    if comparison.node == comparison.unbound == comparison.right:
+        return evaluate(comparison)
     if comparison.node == comparison.right or _is_unavoidable(comparison):
         return None
     if comparison.is_altered:
