@@ -6,9 +6,9 @@ the others, so the mistake would show only when it leads, or when a second voter
 
 from typing import Final
 
-from twisted.internet.endpoints import TCP4ClientEndpoint, TCP6ClientEndpoint, connectProtocol
 from twisted.internet.error import ConnectError
 from twisted.internet.protocol import Protocol
+lazy from twisted.internet.endpoints import TCP4ClientEndpoint, TCP6ClientEndpoint, connectProtocol
 
 from dns_node.cluster.members.link_sockets import CONNECT_TIMEOUT_S, is_address
 from dns_node.cluster.members.local_member import LocalMember
