@@ -85,42 +85,35 @@ PERIOD_KEYS: Final[dict[str, Field[Any]]] = {
     "days": setting(
         list_of(choice(*DAYS), least=1),
         list(DAYS),
-        needs_restart=True,
         document="The days on which the period begins.",
     ),
     "from": setting(
         _time_of_day(),
-        needs_restart=True,
         document="The start of the period, in `recursion.policy.time_zone`.",
     ),
     "to": setting(
         _time_of_day(),
-        needs_restart=True,
         document="The end of the period, which may be on the next day.",
     ),
     "block_lists": setting(
         list_of(block_list()),
         [],
-        needs_restart=True,
         document="Block lists that apply during the period.",
     ),
     "block_all": setting(
         boolean(),
         False,
-        needs_restart=True,
         document="Whether all names are blocked, except allowed names. Use this instead "
         "of `block_lists`.",
     ),
     "blocked_names": setting(
         list_of(blocked_name()),
         [],
-        needs_restart=True,
         document="Names that are blocked during the period.",
     ),
     "blocked_services": setting(
         list_of(service_id()),
         [],
-        needs_restart=True,
         document="Services that are blocked during the period.",
     ),
 }
