@@ -20,7 +20,7 @@ def document_of(section: type, key: Field[Any]) -> str:
     owner = next(each for each in section.__mro__ if key.name in each.__annotations__)
     try:
         return _docstrings(owner.__module__)[owner.__name__, key.name]
-    except OSError, TokenError, KeyError:
+    except OSError, SyntaxError, TokenError, KeyError:
         return ""
 
 
