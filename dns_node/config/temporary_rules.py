@@ -55,8 +55,8 @@ class TemporaryRule:
     """One of `temporary_rules`."""
 
     kind: str = setting(choice(*_VALUES))
-    """What is on or off. `list` switches a list that is in use; `block_list` and `allow_list` add
-    one."""
+    """The kind of item that the rule switches. `list` switches a list that is in use;
+    `block_list` and `allow_list` add one."""
     until: str = setting(instant())
     """The end of the rule."""
     value: str | None = setting(optional(text("a service, a list or a domain")), None)

@@ -47,7 +47,7 @@ class TransfersSection:
     """`transfers`: zone transfers and dynamic updates."""
 
     rules: tuple[str, ...] = setting(list_of(text("a rule", size_max=TRANSFER_RULE_OCTETS_MAX)), [])
-    """What clients without a TSIG key may do, such as `allow transfer on example.com from
+    """Access rules for clients without a TSIG key, such as `allow transfer on example.com from
     192.0.2.53`. The syntax is that of accounts' rules. UDP source addresses can be spoofed, so give
     keys to clients that change records."""
     update_wait: str = setting(choice("node", "quorum", "all"), "all")

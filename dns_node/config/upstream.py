@@ -218,7 +218,7 @@ def parse_resolver(text: str) -> Upstream:
         return parse_upstream(text)
     transport, url = SCHEMES.get(scheme.lower()), _URL.fullmatch(rest)
     if transport is None:
-        raise ValueError(f"the scheme is none of {', '.join(SCHEMES)}")
+        raise ValueError(f"the scheme must be one of {', '.join(SCHEMES)}")
     if len(text) > URL_CHARACTERS_MAX:
         raise ValueError(f"it is longer than {URL_CHARACTERS_MAX} characters")
     if url is None:

@@ -332,7 +332,7 @@ class AlarmWebhook:
             self._confirmed_s.pop(subject, None)
 
     def _save(self) -> None:
-        """Save the state. If that fails, alarms are sent all the same."""
+        """Save the state. Alarms are sent even if that fails."""
         self._share_told()
         for subject, told in self._state.told.items():
             end = self._ends.get(subject)

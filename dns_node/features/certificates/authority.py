@@ -47,7 +47,7 @@ _MALFORMED: Final = (
     errors.Error, jose.Error, requests.RequestException, ValueError, LookupError, TypeError,
     AttributeError,
 )  # fmt: skip
-"""What the library raises for replies that it does not understand."""
+"""The library's exceptions for replies that it can't parse."""
 
 # At the level debug, the library would log every request and reply in full.
 logging.getLogger("acme").setLevel(logging.WARNING)

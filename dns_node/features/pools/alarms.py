@@ -46,7 +46,7 @@ GROUPS: Final = {
     CHECKS: "pools have checks that this node can't run",
     RECORDS: "pools can't publish their addresses",
 }
-"""What the pools that share an alarm have in common."""
+"""The descriptions of the pools that share an alarm."""
 
 
 def find_alarms(

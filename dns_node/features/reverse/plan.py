@@ -94,7 +94,7 @@ def _mark(key: str, note: str | None, name: WireName | None) -> Operation:
 
 
 class Rank(IntEnum):
-    """What is amiss with a PTR record, from the most urgent to the least."""
+    """The problems of a PTR record, from the most urgent to the least."""
 
     REVEALING = 0
     """It shows a private name."""

@@ -1,6 +1,6 @@
 """Turns a change that has a time to begin or to end into a pending change.
 
-The change is tried as a dry run. What it would do is then stored as the old and the new records of
+The change is tried as a dry run. Its effect is then stored as the old and the new records of
 each record set.
 """
 

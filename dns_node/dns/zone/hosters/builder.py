@@ -101,7 +101,7 @@ class ExportBuilder(ZoneBuilder):
         return [owner for owner, node in self._exported.items() if SOA in node]
 
     def finish(self) -> ZoneNodes:
-        """Return all RRsets after translation. Raises InputError if there are too many."""
+        """Return all RRsets after translation. Raises InputError if they exceed the limit."""
         for node in self._exported.values():
             self._remove_routing(node)
             self._make_alias(node)
