@@ -132,15 +132,21 @@ def test_a_slow_redis_is_left_alone_until_it_is_quick_again(redis, places):
     way = SlowWay(redis.port)
     try:
         with Upstream() as server, worker_at(places[0], server, way.port) as one:
+            with worker_at(places[1], server, redis.port) as other:
+                await_use(other)
+                for number in range(20):
+                    share(other, redis, f"slow{number}.example.")
             await_use(one)
+            before = one.count()
             way.delay_s = 0.5
-            awaited = lookups(one) - one.count()["shared_cache_late"]
             resolve_new_names(one, "slow")
-            assert lookups(one) - one.count()["shared_cache_late"] == awaited, "it waited for Redis"
+            # Misses would prove nothing: the process reports one at once when it gives up on Redis.
+            assert one.count()["shared_cache_hits"] == before["shared_cache_hits"], "it waited"
             one.cache.await_problem("longer than 100 ms")
             late = one.count()["shared_cache_late"]
             resolve_new_names(one, "still")
-            assert one.count()["shared_cache_late"] == late <= 6
+            assert one.count()["shared_cache_late"] == late
+            assert 0 < late - before["shared_cache_late"] <= 6
             way.delay_s = 0.0
             one.cache.await_problem("")
             await_more_use(one)
