@@ -2,7 +2,6 @@
 
 import re
 import threading
-import time
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -44,13 +43,11 @@ class Nowhere:
         path.write_text(text)
         return path
 
-    def ask(self, port: int, name: str) -> tuple[dns.message.Message, float]:
-        """Return the node's reply about *name*, and how long it took."""
+    def ask(self, port: int, name: str) -> dns.message.Message:
+        """Return the node's reply about *name*."""
         query = dns.message.make_query(name, "A", use_edns=0)
-        began_s = time.monotonic()
         with self.space.socket() as sock:
-            reply = dns.query.udp(query, "127.0.0.1", 20, port, sock=sock)
-        return reply, time.monotonic() - began_s
+            return dns.query.udp(query, "127.0.0.1", 20, port, sock=sock)
 
     def connect(self) -> None:
         """Have a root server that knows every name, until `close`."""
@@ -98,6 +95,12 @@ def nowhere(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Nowhere]
         made.close()
 
 
+def timeouts(node: ResolvingNode) -> int:
+    """Return how many of the node's queries to servers have timed out."""
+    [number] = re.findall(r"timeouts (\d+)", node.status(0)["recursion"])
+    return int(number)
+
+
 def test_foreign_names_fail_at_once_until_there_is_a_way_to_the_root(
     nowhere: Nowhere, tmp_path: Path
 ) -> None:
@@ -105,17 +108,18 @@ def test_foreign_names_fail_at_once_until_there_is_a_way_to_the_root(
     try:
         for _ in range(10):
             nowhere.ask(node.port, "localhost.")  # until both workers are up
-        first, _ = nowhere.ask(node.port, "first.foreign.")
+        first = nowhere.ask(node.port, "first.foreign.")
         assert first.rcode() == dns.rcode.SERVFAIL
         # By either worker: what one has found out both know.
-        timeouts = re.findall(r"timeouts \d+", node.status(0)["recursion"])
+        before = timeouts(node)
         for number in range(10):
-            reply, _ = nowhere.ask(node.port, f"n{number}.foreign.")
+            reply = nowhere.ask(node.port, f"n{number}.foreign.")
             assert reply.rcode() == dns.rcode.SERVFAIL
             assert 22 in [int(option.code) for option in reply.options if option.otype == 15]
-        assert timeouts == re.findall(r"timeouts \d+", node.status(0)["recursion"]) != []
+        # The probes of the root go on meanwhile, and one times out every few seconds.
+        assert timeouts(node) - before < 5, "most questions waited for a server"
         nowhere.connect()
         numbers = iter(range(1000))
-        eventually(lambda: nowhere.ask(node.port, f"m{next(numbers)}.foreign.")[0].rcode() == 0, 10)
+        eventually(lambda: nowhere.ask(node.port, f"m{next(numbers)}.foreign.").rcode() == 0, 10)
     finally:
         node.stop()
