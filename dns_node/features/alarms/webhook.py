@@ -185,8 +185,8 @@ class WebhookError(DnsNodeError):
 
 @dataclass(slots=True)
 class _End:
-    """The end of an alarm at *at_ms*. Until *due_s* it is held, because the fault may be found
-    again. None means that it is certain. An alarm *is_lost* if nobody has seen it recover."""
+    """The end of an alarm at *at_ms*. It is held until *due_s* in case the fault recurs, or is
+    certain if that is None. *is_lost* means that the alarm vanished without a reported recovery."""
 
     text: str
     at_ms: int

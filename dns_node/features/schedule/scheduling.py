@@ -362,7 +362,7 @@ def _check_limits(actor: Actor, pending: Pending, others: Sequence[Pending]) -> 
             what = (
                 f"{who} can have {count_max:,} pending changes with {octets_max >> 20} MiB at most."
             )
-            raise ActionError.of(Code.CONFLICT, what, "Cancel some, or wait until they are over.")
+            raise ActionError.of(Code.CONFLICT, what, "Cancel some, or wait for them to finish.")
 
 
 def _check_overlaps(
